@@ -25,7 +25,7 @@ constexpr uint64_t kXmlBytesWithoutTransferMax = 16 << 20;
 constexpr size_t kXmlPathBytesMax = 512;  // bounds the depth
 constexpr size_t kXmlTextBytesMax = 64 << 10;
 constexpr size_t kPainNameBytesMax = 140;  // ISO 20022 allows 35 characters, of up to four bytes
-constexpr uint32_t kPainScale = 5;  // the most decimals that an amount of ISO 20022 has
+constexpr uint32_t kPainScale = 5;         // the most decimals that an amount of ISO 20022 has
 
 // The account of a payer or payee, and its bank.
 struct PainParty {

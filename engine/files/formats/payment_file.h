@@ -17,7 +17,7 @@ struct PainBatch {
 
 struct FileForm {
   FileHeader header;
-  char separator = ',';                      // 0: it is XML
+  char separator = ',';  // 0: it is XML
   std::string encoding;
   std::vector<PainBatch> batches;            // of a pain.001, in the order of its rows
   std::string message_version = "pain.001";  // from its namespace, such as pain.001.001.09

@@ -145,33 +145,31 @@ class PaidRows {
     const auto file = std::make_shared<const FileEntry>(std::move(**entry));
     const auto origin = find_origin(*file);
     if (!origin) return origin.error();
-    const auto read =
-        records_.visit_orders(*file, [&](const Step& step, const OrderState& state) {
-          // An order that was reported as rejected keeps that reason while it is sent again.
-          const bool is_resent = state.is_reported && state.status == Status::waiting;
-          const bool has_no_answer = !is_resent && state.reason != Code{} &&
-                                     state.reason != Code::outcome_unknown &&
-                                     std::ranges::count(kRecordedRefusals, state.reason) == 0;
-          const PlannedRow& row = step.rows[0];
-          const bool has_replayed =
-              state.is_paid_elsewhere() || (!step.is_rejected() && !row.detail.empty());
-          if (state.status == Status::superseded || has_no_answer || has_replayed ||
-              is_void(file->header, row))
-            return;
-          const auto found = used_.find(hash_id(file->header, row));
-          if (found == used_.end() || found->second.lsn < begun || found->second.lsn > ended)
-            return;
-          UsedId& use = found->second;
-          if (use.is_certain) return;
-          use.is_certain = last.is_end && state.status == Status::paid && !state.is_contested();
-          use.has_rivals |= use.origin != 0 && *origin != 0 && use.origin != *origin;
-          if (*origin != 0) use.origin = *origin;
-          use.file = file;
-          use.order = hash_order(file->header, step,
-                                 find_ignored_check(file->header, step, header_)) == use.cells
-                          ? ""
-                          : pack(step);
-        });
+    const auto read = records_.visit_orders(*file, [&](const Step& step, const OrderState& state) {
+      // An order that was reported as rejected keeps that reason while it is sent again.
+      const bool is_resent = state.is_reported && state.status == Status::waiting;
+      const bool has_no_answer = !is_resent && state.reason != Code{} &&
+                                 state.reason != Code::outcome_unknown &&
+                                 std::ranges::count(kRecordedRefusals, state.reason) == 0;
+      const PlannedRow& row = step.rows[0];
+      const bool has_replayed =
+          state.is_paid_elsewhere() || (!step.is_rejected() && !row.detail.empty());
+      if (state.status == Status::superseded || has_no_answer || has_replayed ||
+          is_void(file->header, row))
+        return;
+      const auto found = used_.find(hash_id(file->header, row));
+      if (found == used_.end() || found->second.lsn < begun || found->second.lsn > ended) return;
+      UsedId& use = found->second;
+      if (use.is_certain) return;
+      use.is_certain = last.is_end && state.status == Status::paid && !state.is_contested();
+      use.has_rivals |= use.origin != 0 && *origin != 0 && use.origin != *origin;
+      if (*origin != 0) use.origin = *origin;
+      use.file = file;
+      const bool has_same_cells =
+          hash_order(file->header, step, find_ignored_check(file->header, step, header_)) ==
+          use.cells;
+      use.order = has_same_cells ? "" : pack(step);
+    });
     // The rows then count as paid without a record.
     return read || read.error().code == Code::damaged ? Result<void>() : read;
   }

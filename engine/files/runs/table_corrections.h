@@ -16,8 +16,8 @@ struct RowKeys {
   std::array<uint64_t, 4> all() const { return {form, read_form, movement, id}; }
 
   uint64_t id;
-  uint64_t movement;  // It adds the accounts and the amount, which survive a spreadsheet.
-  uint64_t form;      // It covers all cells.
+  uint64_t movement;   // It adds the accounts and the amount, which survive a spreadsheet.
+  uint64_t form;       // It covers all cells.
   uint64_t read_form;  // It covers those that the book records, and equals `form` without others.
 };
 

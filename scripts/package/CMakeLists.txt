@@ -40,6 +40,9 @@ set_target_properties(${started_programs} PROPERTIES INSTALL_RPATH $ORIGIN/../..
 set_property(TARGET casbook_cli ${started_programs} APPEND PROPERTY LINK_OPTIONS LINKER:--disable-new-dtags)
 file(RELATIVE_PATH own_libraries ${CMAKE_INSTALL_FULL_LIBDIR} ${CMAKE_INSTALL_PREFIX}/lib/casbook)
 set_target_properties(casbook_shared PROPERTIES INSTALL_RPATH $ORIGIN/${own_libraries} BUILD_WITH_INSTALL_RPATH ON)
+# The packages use the system's libgcc_s, which may lack the arithmetic routines of this compiler, such as the one for
+# bfloat16 that std::format needs. The static libgcc has those routines, and leaves the unwinder shared.
+set_property(TARGET casbook_cli casbook_shared ${started_programs} APPEND PROPERTY LINK_LIBRARIES gcc)
 install(TARGETS casbook_cli)
 install(TARGETS ${started_programs} DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/casbook)
 install(FILES monitoring/feed-alerts.yml DESTINATION ${CMAKE_INSTALL_DATADIR}/casbook)

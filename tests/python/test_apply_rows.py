@@ -288,6 +288,10 @@ class Days(FileScene):
 
 
 class KilledWorker(FileScene):
+    def start_book(self):
+        # The file's record must fit into the table of holds, because the paused daemon moves nothing to disk.
+        self.host.run("create till --accounts 64 --payments 20000 --holds 2000 --records 1024 --sessions 8")
+
     def test_rows_that_it_had_read_ahead_are_paid_once_and_in_order(self):
         self.host.run("account open till carol --ledger EUR --min-available 0")
         # Of each three rows, the second needs the money of the first, and the third finds none left.

@@ -310,7 +310,9 @@ class RepeatedIds(Scene):
         until(lambda: group.leader().run(f"apply till {noise} --paid-before pay", None).returncode == 0)
         until(lambda: all(list((host.journal / "archive/index").glob("run-*")) for host in group))
         leader.daemon.end(signal.SIGKILL)
-        until(lambda: group.leader().run(f"apply till {path} --check", None).returncode == 2)
+        copy = shutil.copy(path, self.folder / "copy.csv")  # The record would answer for the first file.
+        until(lambda: '"a" was paid at' in group.leader().run(f"apply till {copy} --check", None).stderr)
+        group.leader().run(f"apply till {copy} --check", 2)
         self.assertEqual([line.get("payment") for line in group.leader().ask("statement till alice")],
                          [None, "a", None])
 

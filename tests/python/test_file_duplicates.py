@@ -97,6 +97,19 @@ class EqualOrders(Served):
         self.assertIn("5200 doubts", self.apply(table("b", " ".join(rows)), *PAYOUT).errors)
         self.assertEqual(self.apply(table("b", "bob,5201"), *PAYOUT).counts(), (1, 0))
 
+    def test_a_large_file_finds_the_order_of_a_small_one_behind_many_others(self):
+        for amount in range(1, 41):
+            self.assertEqual(self.apply(pain(f"M{amount}", Transfer("alice", amount, text=""))).counts(), (1, 0))
+        rows = " ".join(f"bob,{amount}" for amount in range(1, 1001))
+        self.assertEqual(self.propose(table("a", rows + " alice,1"), *PAYOUT), ["--repeats", "M1"])
+
+    def test_a_duplicate_is_found_after_a_reboot_and_a_resize(self):
+        self.apply(pain("M"))
+        for change in self.host.reboot, lambda: self.host.run("resize till --accounts 3000"):
+            change()
+            self.assertEqual(self.propose(pain("N")), ["--repeats", "M"])
+            self.assertEqual(self.apply(pain("M")).counts(), (0, 2))
+
     def test_nothing_switches_the_comparison_off(self):
         self.apply(pain("M"))
         (template := self.folder / "template").write_text('{"strict": false}')

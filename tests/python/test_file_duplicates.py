@@ -4,7 +4,7 @@ import os
 import random
 
 from payment_files import HEADER, FileScene, Transfer, batch, has_stopped_child, message, proposed_words
-from scene import BUILD, Process, main, until
+from scene import BUILD, Group, Process, main, until
 from small_table import SmallHost
 
 SAME = "moves the same money"
@@ -237,6 +237,24 @@ class Users(Served):
     def test_a_check_does_not_wait_for_the_turn(self):
         self.host.run("lease acquire till casbook.apply.pain.001 --ttl 1h")
         self.assertEqual(self.apply(table("a"), *PAYOUT, "--check").counts("would_execute"), (2,))
+
+
+class Failover(Served):
+    def start_book(self):
+        self.group = Group(SmallHost(self, node) for node in (1, 2, 3))
+        self.group.configure(election_timeout="2s")  # A busy machine must not change the leader.
+        for host in self.group:
+            host.start()
+        self.host = self.group.leader()
+
+    def test_a_new_leader_finds_a_duplicate_and_replays_the_first_file(self):
+        self.assertEqual(self.apply(pain("M")).counts(), (2, 0))
+        self.host.daemon.end()
+        self.group.remove(self.host)
+        self.host = self.group.leader()
+        self.assertEqual(self.propose(pain("N")), ["--repeats", "M"])
+        self.assertEqual(self.apply(pain("M")).counts(), (0, 2))
+        self.assertEqual(self.received(), {"alice": 1, "bob": 2})
 
 
 class WithoutJournal(FileScene):

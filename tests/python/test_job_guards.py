@@ -49,7 +49,8 @@ class ByName(ClientScene):
             run(*self.under("night"), *payer, env=self.host.env)
         self.assertEqual((self.available(), self.available("new1")), (1000, 100))
         for id, leases in ("p1", ["night"]), ("f1", ["casbook.apply.pain.001", "night"]), ("client1", ["night"]):
-            self.assertEqual([each["lease"] for each in self.host.ask(f"payment show till {id}")[0]["leases"]], leases)
+            shown = self.host.ask(f"payment show till {id}")[0]["leases"]  # in the order of their cells
+            self.assertCountEqual([each["lease"] for each in shown], leases)
         late, payers = self.ended_job("night"), self.payers(2)
         for payer, status in zip([*payers, self.client_payer("client2")], (1, 1, 1, 1, 4, 4, 1), strict=True):
             self.assertIn("lease_missing", run(*payer, env=late, code=status).stderr, payer)

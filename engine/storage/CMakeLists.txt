@@ -5,3 +5,7 @@ pkg_check_modules(storage_libraries REQUIRED IMPORTED_TARGET liburing>=2.3 libzs
 
 casbook_add_layer(storage ROOT ${CMAKE_CURRENT_SOURCE_DIR} FOLDERS journal history spill renumber backup ON core
   PRIVATE PkgConfig::storage_libraries TBB::tbb)
+# The readers of stored data include migration/formats.
+foreach(variant IN ITEMS "" _unprobed ${casbook_twin})
+  target_include_directories(casbook_storage${variant} PRIVATE ${engine})
+endforeach()

@@ -25,10 +25,6 @@ struct Position {
   constexpr auto operator<=>(const Position&) const = default;
 };
 
-namespace base {
-class OlderIds;
-}
-
 constexpr uint32_t kAccountIdBytesMax = 64;
 constexpr uint32_t kPaymentIdBytesMax = 128;
 
@@ -93,7 +89,6 @@ class CASBOOK_EXPORT ExternalId {
   bool operator==(const ExternalId& other) const;
 
  private:
-  friend class base::OlderIds;
   static ExternalId classify(std::string_view text);
   static ExternalId of_long_text(std::string_view text);
   size_t write(char* out) const;  // its text or digest, at most 40 bytes; returns how many
@@ -103,7 +98,6 @@ class CASBOOK_EXPORT ExternalId {
   std::array<uint64_t, 5> words_{};
   Kind kind_ = Kind::none;
   uint8_t size_ = 0;
-  uint8_t blanks_before_ = 0, blanks_after_ = 0;  // that parse() left out, see base/older_ids.h
 };
 
 // How far an answer is safe. A level that the book cannot give is refused, never downgraded.

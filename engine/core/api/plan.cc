@@ -6,12 +6,9 @@
 #include <random>
 
 #include "arena/attachment.h"
-#include "base/assert.h"
 #include "base/error.h"
-#include "base/window.h"
-#include "book/ids/window_fill.h"
 #include "book/layout.h"
-#include "commit/later_room.h"
+#include "commit/region_room.h"
 #include "commit/store.h"
 #include "lease/layout.h"
 #include "log/block_space.h"
@@ -37,20 +34,10 @@ Result<void> check(const Range& range) {
                    std::to_string(range.min) + " to " + std::to_string(range.max)};
 }
 
-// Begun ones count, one at least: payments come in bursts.
-uint64_t days_of(std::chrono::milliseconds window) {
-  constexpr int64_t kDayMs = 24 * 3'600'000;
-  if (window > base::kShortWindowMax) return 1;  // the older IDs are on disk
-  return static_cast<uint64_t>(std::max<int64_t>(window.count(), 1) + kDayMs - 1) / kDayMs;
-}
-
-// Sized for a load of 25 % with buckets of 3 ids and of 40 % with those of 7, see
-// book/ids/window_fill.h. All hosts of a group come to the same by the first, in whichever release it
-// was made: do not change it.
+// Sized for a load of 40 %, see book/ids/table_fill.h. The orders to resize in stored journals
+// depend on this and the next two functions.
 uint64_t payment_buckets(const arena::Geometry& geometry) {
-  return std::max<uint64_t>(4 * kIdChainMax, geometry.id_buckets == 0
-                                                 ? geometry.payments * 4 / 3 + 1
-                                                 : geometry.payments * 5 / 14 + 1);
+  return std::max<uint64_t>(4 * kIdChainMax, geometry.payments * 5 / 14 + 1);
 }
 // Half full with every account opened.
 uint64_t directory_buckets(uint64_t accounts) {
@@ -71,12 +58,10 @@ uint64_t draw_hash_seed() {
   return uint64_t{entropy()} << 32 | entropy();
 }
 
-arena::Geometry plan_geometry(const CreateOptions& options, std::optional<uint64_t> hash_seed) {
+arena::Geometry plan_geometry(const CreateOptions& options) {
   arena::Geometry geometry{};
   geometry.accounts = options.accounts;
-  geometry.payments = options.payments_per_day ? *options.payments_per_day *
-                                                     days_of(options.window) * book::kLongIdWeight
-                                               : options.payments;
+  geometry.payments = options.payments;
   geometry.leases = options.leases;
   geometry.hold_thousands = static_cast<uint16_t>((options.holds + 999) / 1000);
   geometry.ledgers = options.ledgers;
@@ -90,9 +75,8 @@ arena::Geometry plan_geometry(const CreateOptions& options, std::optional<uint64
       (options.records + options.records / 8) * kRecordBytesPlanned / kBlockBytesDefault +
       2 * options.sessions + 16;
   geometry.payment_blocks = commit::payment_blocks_for(geometry);
-  geometry.id_buckets = hash_seed ? 0 : 1;  // a group gives its seed
-  geometry.window_ms = static_cast<uint64_t>(options.window.count());
-  geometry.hash_seed = hash_seed ? *hash_seed : draw_hash_seed();
+  geometry.id_buckets = commit::kIdBucketShape;
+  geometry.hash_seed = draw_hash_seed();
   return geometry;
 }
 
@@ -126,17 +110,14 @@ void plan_regions(arena::CreateRequest& request) {
   set(Region::block_states, (g.blocks + g.payment_blocks) * sizeof(base::AtomicU64));
   set(Region::blocks, (g.blocks + g.payment_blocks) * g.block_bytes);
   plan_cells(request);
-  commit::add_later_room(request);
+  commit::add_region_room(request);
 }
 
 }  // namespace
 
-Result<arena::CreateRequest> plan_arena(std::string_view name, const CreateOptions& options,
-                                        std::optional<uint64_t> hash_seed) {
+Result<arena::CreateRequest> plan_arena(std::string_view name, const CreateOptions& options) {
   const Range ranges[] = {{"accounts", options.accounts, 1, kAccountsMax},
                           {"payments", options.payments, 1, kPaymentsMax},
-                          {"payments_per_day", options.payments_per_day.value_or(1), 1,
-                           kPaymentsMax / book::kLongIdWeight / days_of(options.window)},
                           {"leases", options.leases, 1, kLeasesMax},
                           {"holds", options.holds, 0, kHoldsMax},
                           {"ledgers", options.ledgers, 1, kLedgersMax},
@@ -144,24 +125,28 @@ Result<arena::CreateRequest> plan_arena(std::string_view name, const CreateOptio
                           {"records", options.records, 64, kRecordsMax}};
   for (const Range& range : ranges)
     if (auto ok = check(range); !ok) return ok.error();
-  if (!base::is_window(options.window))
-    return base::bad_argument("window (ms) " + std::to_string(options.window.count()) +
-                              ": expected " + base::kWindowsExpected);
   arena::CreateRequest request;
   request.directory = options.directory;
   request.name = name;
   request.owner = options.owner;
   request.group = options.group;
   request.mode = options.mode;
-  request.geometry = plan_geometry(options, hash_seed);
+  request.geometry = plan_geometry(options);
   plan_regions(request);
   return request;
 }
 
 void reserve_for_growth(arena::CreateRequest& request) {
-  CASBOOK_ASSERT(request.geometry.id_buckets != 0);
   request.geometry.grows_in_place = 1;
   plan_regions(request);
+}
+
+uint64_t find_planned_records(const arena::Geometry& geometry) {
+  const uint64_t in_block = kBlockBytesDefault / kRecordBytesPlanned;
+  const uint64_t blocks = geometry.blocks - std::min(geometry.blocks, 2 * geometry.sessions + 16);
+  const uint64_t margin = 2 * log_margin(static_cast<uint32_t>(geometry.sessions));
+  const uint64_t slots = geometry.records - std::min(geometry.records, margin);
+  return std::max<uint64_t>(64, std::min((blocks + 1) * in_block, slots) * 8 / 9);
 }
 
 }  // namespace casbook::api

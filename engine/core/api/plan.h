@@ -7,11 +7,12 @@
 
 namespace casbook::api {
 
-// `hash_seed`: given where several arenas have to be equal; else random. Errors: bad_argument, naming
-// the limit and its range.
-Result<arena::CreateRequest> plan_arena(std::string_view name, const CreateOptions& options,
-                                        std::optional<uint64_t> hash_seed = {});
+// The arena gets a random hash seed. Errors: bad_argument, naming the limit and its range.
+Result<arena::CreateRequest> plan_arena(std::string_view name, const CreateOptions& options);
 // Gives the tables of a planned arena the addresses to grow in place.
 void reserve_for_growth(arena::CreateRequest& request);
+
+// Returns the `records` for which plan_arena() gives that ring. Rounding never enlarges it.
+uint64_t find_planned_records(const arena::Geometry& geometry);
 
 }  // namespace casbook::api

@@ -10,7 +10,7 @@
 #include "arena/duration_line.h"
 #include "arena/sparse_file.h"
 #include "book/accounts/slot_table.h"
-#include "book/ids/window_fill.h"
+#include "book/ids/table_fill.h"
 #include "book/pay/hold_reading.h"
 #include "lease/listing.h"
 #include "log/follower.h"
@@ -43,11 +43,6 @@ std::vector<SessionStatus> list_sessions(const Core& core) {
 }
 
 // With ids of up to 16 bytes.
-double payments_per_second_sustained(const Core& core) {
-  const arena::Geometry& geometry = core.mapping->geometry();
-  return static_cast<double>(geometry.payments) * 1000.0 / static_cast<double>(geometry.window_ms);
-}
-
 void add_limits(const Core& core, BookStatus& status) {
   const arena::Geometry& geometry = core.mapping->geometry();
   status.accounts_max = core.mapping->capacity(arena::GrowingTable::accounts);
@@ -57,8 +52,6 @@ void add_limits(const Core& core, BookStatus& status) {
   status.leases_max = core.mapping->capacity(arena::GrowingTable::leases);
   status.sessions_max = static_cast<uint32_t>(geometry.sessions);
   status.records_max = geometry.records;
-  status.window = std::chrono::milliseconds(geometry.window_ms);
-  status.payments_per_second_sustained = payments_per_second_sustained(core);
 }
 
 std::vector<FollowerStatus> list_followers(const Core& core) {
@@ -104,10 +97,7 @@ BookActivity read_activity(const Core& core) {
   status.records_max = core.mapping->geometry().records;
   status.followers = list_followers(core);
   status.clock_ahead = clock_ahead(core);
-  const auto window = book::estimate_window_fill(core.store);
-  status.payments_per_second_sustained = payments_per_second_sustained(core);
-  status.payments_fill = window.share;
-  status.payments_full_in = window.full_in;
+  status.payments_fill = book::estimate_id_share(core.store, book::SampledBuckets::close);
   return status;
 }
 
@@ -123,7 +113,7 @@ BookStatus read_status(const Core& core) {
   status.ledgers = core.accounts.ledgers_opened();
   const book::HoldCounts holds = book::count_holds(core.store, core.tables);
   status.holds_open = holds.open, status.holds_used = holds.used;
-  status.holds_max = core.store.has_later_room() ? core.mapping->capacity(arena::GrowingTable::holds) : 0;
+  status.holds_max = core.mapping->capacity(arena::GrowingTable::holds);
   const auto fill = core.ids.fill();
   status.payment_entries = fill.entries_used;
   status.payment_entries_max = fill.entries_total;
@@ -135,9 +125,7 @@ BookStatus read_status(const Core& core) {
   status.payment_p99 = payments.quantile(0.99);
   status.payment_max = payments.quantile(1);
   status.payments_sampled = payments.count;
-  const auto window = book::estimate_window_fill(core.store);
-  status.payments_fill = window.share;
-  status.payments_full_in = window.full_in;
+  status.payments_fill = book::estimate_id_share(core.store, book::SampledBuckets::close);
   // [gate] Only looked at.
   const uint64_t gate = core.store.control().gate.load_acquire();
   status.open = gate & 1;

@@ -104,7 +104,7 @@ Result<std::string> book_path(const std::string& directory, const std::string& n
 }
 
 Result<std::unique_ptr<Mapping>> attach(const std::string& directory, const std::string& name,
-                                        Access access) {
+                                        Access access, Layouts layouts) {
   if (const char* why = base::why_processor_is_unfit()) return base::error_of(Code::io_error, why);
   base::arm_fault_from_environment();
   base::read_namespace_offsets();
@@ -123,6 +123,11 @@ Result<std::unique_ptr<Mapping>> attach(const std::string& directory, const std:
                           *path +
                               " is from before the last reboot, and may be incomplete. Start "
                               "the daemon, which rebuilds it from the journal");
+  if (layouts == Layouts::converted && !header->geometry.is_converted())
+    return base::error_of(Code::book_missing,
+                          *path +
+                              " waits for the leader of its cluster to convert it. Start the "
+                              "daemons of this release on a majority of the hosts");
   return MappingAccess::map(*file, *path, access, *header, false);
 }
 

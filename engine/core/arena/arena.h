@@ -82,7 +82,7 @@ class Mapping {
   uint64_t capacity(GrowingTable table) const {
     return first_capacity(geometry(), table) << count_doublings(table);
   }
-  // Returns a table as it was before it first doubled. One that this file does not have is empty.
+  // Returns a table as it was before it first doubled.
   CellTableExtent first_cells(CellTable table) const {
     return first_cells_[static_cast<uint32_t>(table)];
   }
@@ -149,6 +149,9 @@ Result<void> replace(const CreateRequest& request,
 Result<void> create_unnamed(const CreateRequest& request,
                             const std::function<Result<void>(Mapping&)>& use);
 
+// Such a file that is all zeros but for its header, and lives as long as its mapping.
+Result<std::unique_ptr<Mapping>> create_private(const CreateRequest& request);
+
 // Tries whether create() could give its file the owner, group and mode of `request`, and whether
 // this process could attach then: with an empty file, which is removed. Errors: as create().
 Result<void> try_rights(const CreateRequest& request);
@@ -161,8 +164,10 @@ Result<void> change_rights(const Mapping& mapping, const CreateRequest& request)
 // format_newer, truncated (file smaller than its header says), damaged (checksum, sizes, extents
 // outside the file), no_memory (address space), io_error. Pages are entered into the page table
 // when they are touched (base::make_present()): all of them would take half a second per GiB.
+// A file whose layout awaits its conversion counts as missing, except for its cluster's daemon.
+enum class Layouts { converted, any };
 Result<std::unique_ptr<Mapping>> attach(const std::string& directory, const std::string& name,
-                                        Access access);
+                                        Access access, Layouts layouts = Layouts::converted);
 // Whether a daemon serves the book, whatever is in its file. Errors as destroy(); no_permission.
 Result<bool> is_served(const std::string& directory, const std::string& name);
 

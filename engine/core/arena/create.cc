@@ -199,13 +199,12 @@ Result<void> set_rights(const OsFile& file, const std::string& path, const Creat
   return {};
 }
 
-Result<void> fill(const TemporaryFile& temporary, const std::string& path,
-                  const CreateRequest& request,
-                  const std::function<Result<void>(Mapping&)>& format) {
+Result<std::unique_ptr<Mapping>> map_new(const TemporaryFile& temporary, const std::string& path,
+                                         const CreateRequest& request) {
   // First of all: `format` may write elsewhere what this file is to look like.
   if (auto given = set_rights(temporary.file(), path, request, request.mode.value_or(kModeDefault));
       !given)
-    return given;
+    return given.error();
   struct stat status;
   if (fstat(temporary.file().fd(), &status) != 0) return os_error(errno, "cannot stat", path);
   // 2 MiB where the directory gives huge pages, on a tmpfs mounted so and on hugetlbfs.
@@ -213,7 +212,7 @@ Result<void> fill(const TemporaryFile& temporary, const std::string& path,
   Result<FixedHeader> header =
       lay_out(request, block_bytes % kHugePageBytes == 0 ? block_bytes : kPageBytes);
   if (!header) return header.error();
-  if (Result<void> done = allocate(temporary.file(), path, *header); !done) return done;
+  if (Result<void> done = allocate(temporary.file(), path, *header); !done) return done.error();
   Result<std::unique_ptr<Mapping>> mapping =
       MappingAccess::map(temporary.file(), path, Access::read_write, *header);
   if (!mapping) return mapping.error();
@@ -221,6 +220,14 @@ Result<void> fill(const TemporaryFile& temporary, const std::string& path,
     return explain_full_directory(temporary.file(), path, count_used_bytes(*header));
   MappingAccess::write_header(**mapping);
   stamp_with_this_boot(**mapping);
+  return mapping;
+}
+
+Result<void> fill(const TemporaryFile& temporary, const std::string& path,
+                  const CreateRequest& request,
+                  const std::function<Result<void>(Mapping&)>& format) {
+  const auto mapping = map_new(temporary, path, request);
+  if (!mapping) return mapping.error();
   if (Result<void> formatted = format(**mapping); !formatted) return formatted;
   return sync_header_page(**mapping);
 }
@@ -269,6 +276,15 @@ Result<void> create_unnamed(const CreateRequest& request,
   if (!path) return path.error();
   Result<TemporaryFile> temporary = make_whole(request, *path, use);
   return temporary ? Result<void>() : temporary.error();
+}
+
+Result<std::unique_ptr<Mapping>> create_private(const CreateRequest& request) {
+  Result<std::string> path = book_path(request.directory, request.name);
+  if (!path) return path.error();
+  remove_abandoned(request.directory, request.name);
+  Result<TemporaryFile> temporary = make_temporary(request.directory, request.name);
+  if (!temporary) return temporary.error();
+  return map_new(*temporary, *path, request);
 }
 
 Result<void> try_rights(const CreateRequest& request) {

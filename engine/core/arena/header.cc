@@ -21,6 +21,22 @@ Error error_with(Code code, std::string detail) {
   return Error{.code = code, .detail = std::move(detail)};
 }
 
+Error foreign_header() {
+  return error_with(Code::foreign_file, "the file does not start with the header of a book");
+}
+
+Error other_format(uint32_t format) {
+  const std::string formats = "the book has format " + std::to_string(format) +
+                              ", and this program needs format " + std::to_string(kFormatVersion);
+  if (format > kFormatVersion)
+    return error_with(Code::format_newer,
+                      formats + ". Rebuild the program with the release of the book's daemon");
+  return error_with(Code::format_older,
+                    formats +
+                        ". Restart the book's daemon with this release, which converts the book, "
+                        "or run `casbook upgrade` if it has no daemon");
+}
+
 uint64_t round_up(uint64_t bytes, uint64_t granule) {
   return (bytes + granule - 1) / granule * granule;
 }
@@ -73,11 +89,7 @@ const char* fault_of(const FixedHeader& header) {
     return "the size of the file is not a multiple of the page size";
   if (header.geometry.attachments > kAttachmentsMax) return "too many attachments";
   if (header.geometry.sessions > kSessionsMax) return "too many sessions";
-  if (header.format_version == kFormatVersionOldest &&
-      (header.geometry.payment_blocks != 0 || header.geometry.id_buckets != 0))
-    return "the header lists payment records, which its format does not support";
-  if (header.geometry.grows_in_place > (header.format_version == kFormatVersion ? 1 : 0))
-    return "the header's tables do not match its format";
+  if (header.geometry.grows_in_place > 1) return "the header's tables do not match its format";
   if (const char* fault = region_fault(header)) return fault;
   return cell_table_fault(header);
 }
@@ -123,22 +135,22 @@ Result<FixedHeader> lay_out(const CreateRequest& request, uint64_t granule) {
   return header;
 }
 
-Result<void> check_header(const FixedHeader& header, uint64_t bytes_read, uint64_t file_bytes) {
-  if (bytes_read < offsetof(FixedHeader, header_bytes) || header.magic != kMagic)
-    return error_with(Code::foreign_file, "the file does not start with the header of a book");
-  const bool is_older = header.format_version < kFormatVersionOldest;
-  if (is_older || header.format_version > kFormatVersion) {
-    return error_with(is_older ? Code::format_older : Code::format_newer,
-                      "the book has format " + std::to_string(header.format_version) +
-                          ", and this program supports formats " +
-                          std::to_string(kFormatVersionOldest) + " to " +
-                          std::to_string(kFormatVersion));
-  }
-  if (bytes_read < sizeof(FixedHeader))
-    return error_with(Code::truncated, "the file ends inside its header");
+Result<void> check_layout(const FixedHeader& header) {
+  if (header.magic != kMagic) return foreign_header();
+  if (header.format_version > kFormatVersion) return other_format(header.format_version);
   if (header.checksum != checksum_of(header))
     return error_with(Code::damaged, "the checksum of the header does not match");
   if (const char* fault = fault_of(header)) return error_with(Code::damaged, fault);
+  return {};
+}
+
+Result<void> check_header(const FixedHeader& header, uint64_t bytes_read, uint64_t file_bytes) {
+  if (bytes_read < offsetof(FixedHeader, header_bytes) || header.magic != kMagic)
+    return foreign_header();
+  if (header.format_version != kFormatVersion) return other_format(header.format_version);
+  if (bytes_read < sizeof(FixedHeader))
+    return error_with(Code::truncated, "the file ends inside its header");
+  if (auto sound = check_layout(header); !sound) return sound;
   if (file_bytes == header.file_bytes) return {};
   return error_with(file_bytes < header.file_bytes ? Code::truncated : Code::damaged,
                     "the file has " + std::to_string(file_bytes) + " bytes, but its header says " +

@@ -36,6 +36,9 @@ uint64_t checksum_of(const FixedHeader& header);
 // arena layer itself are made at least as large as the geometry needs. bad_argument.
 Result<FixedHeader> lay_out(const CreateRequest& request, uint64_t granule);
 
+// Checks a header that a journal or an archive has stored, which may be of an earlier format.
+// Errors: foreign_file, format_newer, damaged.
+Result<void> check_layout(const FixedHeader& header);
 // `bytes_read` bytes of the file's beginning stand in `header`; the file has `file_bytes`.
 // Errors in this order: foreign_file, format_older, format_newer, truncated (in the header),
 // damaged (checksum, extents), truncated (against its own size), damaged (longer than that).

@@ -17,15 +17,7 @@ namespace casbook::arena {
 
 constexpr uint64_t kMagic = 0x6b6f6f6273616300;  // "\0casbook", little-endian
 // Bump when the meaning or place of any shared byte changes.
-constexpr uint32_t kFormatVersion = 10;
-// Format 9 has no tables that grow in place, amounts of zero or account IDs of more than 40 bytes.
-constexpr uint32_t kFormatVersionExtended = 9;
-// Format 8 has no extensions of payment records (commit/payment_extension.h) and no payment IDs of
-// more than 40 bytes. Its cells are the same, and such a book is used as it is.
-constexpr uint32_t kFormatVersionPrevious = 8;
-// Format 7 has no payment records (commit/payment_record.h) and is else the same: such a book is
-// used as it is, beside processes of the releases that made it.
-constexpr uint32_t kFormatVersionOldest = 7;
+constexpr uint32_t kFormatVersion = 11;
 constexpr uint64_t kPageBytes = 4096;
 constexpr uint64_t kHugePageBytes = 2 * 1024 * 1024;
 
@@ -51,13 +43,12 @@ enum class CellTable : uint32_t {
   directory,  // 256 bytes each: account id -> account
   accounts,   // 64 bytes each: available, held, profile
   profiles,   // 256 bytes each: id, limits, code, user data
-  payments,   // 512 bytes each, 256 in format 7: buckets of payment ids
+  payments,   // 512 bytes each: buckets of payment ids
   leases,     // 512 bytes each
-  holds,      // 256 bytes each; not in format 7, nor in the header: extent_of()
+  holds,      // 256 bytes each; not in the header: extent_of()
   settings,   // 512 bytes each; likewise
   slots,      // the same
-  // 64 bytes each; likewise, and not in the files that release 0.2 made
-  incarnations,
+  incarnations,  // 64 bytes each; likewise
   count
 };
 constexpr uint32_t kCellTableCount = static_cast<uint32_t>(CellTable::count);
@@ -77,13 +68,16 @@ struct CellTableExtent {
 struct Geometry {
   uint64_t accounts, payments, leases, ledgers;
   uint64_t sessions, attachments, records, blocks;  // records: slots of the log ring, a power of 2
-  uint64_t window_ms;
+  uint64_t former_window_ms;  // 0, but in a layout that migration/ has yet to convert
   uint64_t hash_seed;  // of every bucket choice, so that chosen keys cannot share a chain
   uint64_t block_bytes;
-  uint32_t payment_blocks;  // of payment records, behind the other blocks; 0 in format 7
-  uint8_t id_buckets;       // how payment ids stand: commit/id_bucket.h; 0 in format 7
-  uint8_t grows_in_place;   // 1: the limits above are the first ones; 0 before format 10
+  uint32_t payment_blocks;  // of payment records, behind the other blocks
+  uint8_t id_buckets;       // how payment ids stand: commit/id_bucket.h
+  uint8_t grows_in_place;   // 1: the limits above are the first ones
   uint16_t hold_thousands;  // 0: as many holds as go with the payments, see holds_of()
+
+  // No payment is made in any other layout. Its records are only replayed and read.
+  constexpr bool is_converted() const { return former_window_ms == 0; }
 };
 
 static_assert(sizeof(RegionExtent) == 16 && sizeof(CellTableExtent) == 16);
@@ -117,7 +111,7 @@ struct ControlLines {
   alignas(64) base::AtomicU64 tail;          // every LSN below is decided; a hint that only grows
   alignas(64) base::AtomicU64 gate;          // epoch << 1 | open
   alignas(64) base::AtomicPair retention;    // {floor, keep}: LSNs, see commit/retention.h
-  alignas(64) base::AtomicU64 reserved_time;  // of libraries that kept the newest wall clock here
+  alignas(64) base::AtomicU64 reserved_time;
   // The book's last tick that this host has seen, and when: {its position, boot clock in ns}; see
   // book/ids/age.h. Writer: any session, by CAS.
   base::AtomicPair tick_seen;

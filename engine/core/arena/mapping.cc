@@ -111,15 +111,11 @@ struct Mapping::Os {
 Mapping::Mapping() = default;
 
 void Mapping::locate_tables() {
+  for (uint32_t index = 0; index < kCellTableCount; ++index)
+    first_cells_[index] = extent_after(header_, static_cast<CellTable>(index), {});
+  // Store::fault_of() rejects a file that is too small for its tables.
   const uint64_t cell_bytes = header_.regions[static_cast<uint32_t>(Region::cells)].bytes;
-  for (uint32_t index = 0; index < kCellTableCount; ++index) {
-    const auto table = static_cast<CellTable>(index);
-    first_cells_[index] = extent_after(header_, table, {});
-    if (table >= CellTable::holds &&
-        (geometry().payment_blocks == 0 || cell_bytes < bytes_through(header_, table)))
-      first_cells_[index].count = 0;
-  }
-  if (!geometry().grows_in_place || first_cells(CellTable::incarnations).count == 0) return;
+  if (!geometry().grows_in_place || cell_bytes < bytes_of_all_cells(header_)) return;
   for (const GrowingTable table : kGrowingTables)
     reserved_doublings_ =
         reserved_doublings_.with(table, count_reserved_doublings(geometry(), table));

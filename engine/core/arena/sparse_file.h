@@ -9,8 +9,8 @@
 
 namespace casbook::arena {
 
-// Returns the parts of a file that have memory after these doublings, in order. In formats before
-// 10, that is the whole file.
+// Returns the parts of a file that have memory after these doublings, in order. If the tables do
+// not grow in place, that is the whole file.
 std::vector<RegionExtent> list_used_ranges(const FixedHeader& header, Doublings doublings = {});
 uint64_t count_used_bytes(const FixedHeader& header, Doublings doublings = {});
 uint64_t count_used_bytes(const Mapping& mapping);

@@ -131,16 +131,10 @@ constexpr CellTableExtent extent_of(const Header& header, CellTable table) {
   if (table == CellTable::slots) return slots;
   return {slots.first_unit + 8 * slots.count, kIncarnationCells};
 }
-// Returns where one of those four ends.
-template <class Header>
-constexpr uint64_t bytes_through(const Header& header, CellTable table) {
-  const CellTableExtent last = extent_of(header, table);
-  if (table == CellTable::incarnations) return (last.first_unit + last.count) * 64;
-  return (last.first_unit + (table == CellTable::holds ? 4 : 8) * last.count) * 64;
-}
 template <class Header>
 constexpr uint64_t bytes_of_all_cells(const Header& header) {
-  return bytes_through(header, CellTable::incarnations);
+  const CellTableExtent last = extent_of(header, CellTable::incarnations);
+  return (last.first_unit + last.count) * 64;
 }
 
 // Returns the part of a table's reserved extent that is in use after these doublings.

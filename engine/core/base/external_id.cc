@@ -17,7 +17,6 @@
 #include "base/id_bits.h"
 #include "base/id_spelling.h"
 #include "base/limits.h"
-#include "base/older_ids.h"
 #include "base/quote.h"
 
 namespace casbook {
@@ -195,18 +194,12 @@ Result<ExternalId> ExternalId::parse(std::string_view text) {
 
 Result<ExternalId> ExternalId::parse_at_most(std::string_view text, uint32_t bytes_max) {
   CASBOOK_ASSERT(bytes_max >= kIdBytesMax && bytes_max <= kPaymentIdBytesMax);
-  const base::Trimmed trimmed = base::trim_blanks(text);
-  const std::string_view bare = without_urn(trimmed.text);
+  const std::string_view trimmed = base::trim_blanks(text);
+  const std::string_view bare = without_urn(trimmed);
   const bool is_long = bare.size() > kIdBytesMax && bare.size() <= bytes_max;
   ExternalId id = is_long ? of_long_text(bare) : classify(bare);
-  if (id.kind_ != Kind::none) {
-    if (trimmed.text.size() != text.size()) {
-      id.blanks_before_ = trimmed.before;
-      id.blanks_after_ = trimmed.after;
-    }
-    return id;
-  }
-  const bool is_blank = trimmed.text.empty() && !text.empty();
+  if (id.kind_ != Kind::none) return id;
+  const bool is_blank = trimmed.empty() && !text.empty();
   return Error{.code = Code::bad_argument,
                .detail = "id " + base::quoted(text) + ": expected 1 to " +
                          std::to_string(bytes_max) + " bytes without control characters" +
@@ -239,7 +232,7 @@ int64_t ExternalId::own_time_ms() const {
   std::optional<base::IdBits> uuid;
   if (kind_ == Kind::uuid) uuid = base::IdBits{words_[1], words_[0]};
   if (kind_ == Kind::text && !has_digest()) {
-    const std::string_view text = base::trim_blanks(bytes_of(words_, size_)).text;
+    const std::string_view text = base::trim_blanks(bytes_of(words_, size_));
     if (const auto ulid = base::read_ulid(text)) return ulid->time_ms();
     uuid = base::read_braced_uuid(text);
   }
@@ -249,13 +242,12 @@ int64_t ExternalId::own_time_ms() const {
 ExternalId ExternalId::canonical() const {
   if (has_digest()) return classify(bytes_of(words_, kIdBytesMax));
   ExternalId id = *this;
-  id.blanks_before_ = id.blanks_after_ = 0;
   if (kind_ != Kind::text || base::is_canonical_text(id)) return id;
-  const std::string_view text = base::trim_blanks(bytes_of(words_, size_)).text;
+  const std::string_view text = base::trim_blanks(bytes_of(words_, size_));
   auto uuid = base::read_plain_uuid(text);
   if (!uuid) uuid = base::read_braced_uuid(text);
   if (uuid) return of_uuid(uuid->high, uuid->low);
-  // Blanks that release 0.1 stored; of blanks alone it made an id, too.
+  // A stored record can have an ID with blanks around it, or of blanks alone.
   if (text.size() != size_ && !text.empty()) id = classify(text);
   if (base::read_ulid(text))
     for (uint64_t& word : id.words_) word &= ~(word >> 1 & 0x2020202020202020);  // to upper case

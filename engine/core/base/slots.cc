@@ -2,7 +2,7 @@
 
 #include <boost/crc.hpp>
 
-#include "base/older_ids.h"
+#include "base/id_spelling.h"
 
 namespace casbook {
 

@@ -11,16 +11,11 @@ using commit::Unit;
 enum BookWord : uint32_t {
   kAccountsOpened = 0,
   kLedgersOpened = 1,
-  kFormerHorizon = 2,  // a date, by which older libraries evict
-  kAge = 3,            // this one and the next: see age.h
+  kAge = 3,  // this one and the next two: see age.h
   kDate = 4,
   kDateBefore = 5,
-  kMarks = 6,  // 8 words
-  kAgeWordsEnd = 14,
-  kOlderForms = 14,  // OlderForms; its version is the position up to which that may be so
+  kAgeWordsEnd = 6,  // Word 2 and those from here on belong to migration/formats/former_cells.h.
 };
-// Whether payments stand under ids as release 0.1 kept them apart, see older_payments.h.
-enum OlderForms : uint64_t { kNotLooked = 0, kSomeOlder = 1, kNoneOlder = 2 };
 
 // A ledger (7 words).
 enum LedgerWord : uint32_t {

@@ -2,13 +2,6 @@
 #pragma once
 
 #include <casbook/payment.h>
-#include <casbook/result.h>
-
-#include "book/layout.h"
-
-namespace casbook::log {
-class LogWriter;
-}  // namespace casbook::log
 
 namespace casbook::book {
 
@@ -21,10 +14,5 @@ inline const char* defect_of_user(std::string_view name) {
 
 // Returns the number that marks a user's open holds and locks, or 0 for the empty name.
 uint32_t tag_of_user(std::string_view name);
-
-// Returns whether records may name users. Release 0.2 cannot read such a record, so the condition
-// is the same as for long IDs (long_ids.h). While it does not hold, payments are made without their
-// users. It fails as failure_of() does.
-Result<bool> admit_users(log::LogWriter& writer, const Tables& tables);
 
 }  // namespace casbook::book

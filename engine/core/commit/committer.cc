@@ -104,7 +104,7 @@ Body Committer::publish(uint32_t index, const WriteSet& set, uint64_t epoch) {
   const auto entries = set.entries();
   const auto count = static_cast<uint32_t>(entries.size());
   const BodyPlace place = store_.body_of(descriptor, head);
-  CASBOOK_ASSERT(!(head & kWideHead) || (store_.has_later_room() && set.has_room(0, 0)));
+  CASBOOK_ASSERT(!(head & kWideHead) || set.has_room(0, 0));
   base::store_words_relaxed(&place.entries[0].where, set.entry_words().data(), 4 * count);
   if (set.has_agreed_entries()) reset_agreed(place, entries, (sequence & kSequenceMask) << 1);
   const auto notes = set.notes();

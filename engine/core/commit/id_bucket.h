@@ -6,7 +6,7 @@
 //        2   one print per entry, from the low bits up; 0 = free, all ones = rest of a long ID
 //        3   entries of 4 words: the id, the answer, a hash of the content
 //
-// Buckets have 7 entries; 3 in a book of release 0.1 until it is upgraded.
+// Buckets have 7 entries. Stored records and checkpoints can also name buckets of 3.
 #pragma once
 
 #include <bit>
@@ -46,6 +46,8 @@ constexpr IdBucket kIdBuckets[] = {
     {31, 7, 9, 0x0040201008040201, 0x4020100804020100, 57},
 };
 constexpr uint32_t kIdEntriesMax = 7;
+constexpr uint8_t kIdBucketShape = 1;
+constexpr const IdBucket& kIdBucket = kIdBuckets[kIdBucketShape];  // in which payments are made
 
 constexpr bool is_first_free_exact(const IdBucket& bucket) {
   uint64_t prints = 0;

@@ -4,9 +4,8 @@
 #include <bit>
 
 #include "base/assert.h"
-#include "base/window.h"
-#include "commit/later_room.h"
 #include "commit/payment_entries.h"
+#include "commit/region_room.h"
 
 namespace casbook::commit {
 
@@ -32,14 +31,9 @@ Store::Store(const arena::Mapping& mapping)
   block_lines_ = geometry.block_bytes / kUnitBytes;
   payment_lines_ = geometry.payment_blocks * block_lines_;
   payment_line_mask_ = (uint64_t{1} << std::bit_width(payment_lines_)) - 1;
-  has_payment_extensions_ =
-      has_payment_records() && mapping.header().format_version > arena::kFormatVersionPrevious;
   paid_cells_ = paid_cells_of(mapping.header());
-  if (has_payment_records() &&
-      mapping.header().regions[static_cast<uint32_t>(Region::descriptors)].bytes >=
-          sessions_ * kDescriptorBytesPerSession)
-    wide_bodies_ =
-        reinterpret_cast<WideBody*>(descriptors_ + size_t{sessions_} * kDescriptorsPerSession);
+  wide_bodies_ =
+      reinterpret_cast<WideBody*>(descriptors_ + size_t{sessions_} * kDescriptorsPerSession);
 }
 
 PaymentRecord* Store::find_payment(uint64_t reference) const {
@@ -80,16 +74,18 @@ const char* Store::fault_of(const arena::Mapping& mapping) {
   if (geometry.records == 0 || (geometry.records & (geometry.records - 1)) != 0)
     return "the number of records is not a power of two";
   if (geometry.sessions == 0 || geometry.attachments == 0) return "the number of sessions is zero";
-  if (geometry.id_buckets >= std::size(kIdBuckets))
+  if (geometry.id_buckets >= std::size(kIdBuckets) ||
+      (geometry.is_converted() && geometry.id_buckets != kIdBucketShape))
     return "the table of payment IDs has an unknown layout";
-  if (!base::is_window(std::chrono::milliseconds(geometry.window_ms)))
-    return "the window is not between 1 second and 100 years";
+  if (geometry.payment_blocks == 0) return "the number of payment records is zero";
   if (geometry.block_bytes != kBlockBytesDefault) return "the block size is not supported";
   if (!holds(Region::log_slots, geometry.records, sizeof(LogSlot)) ||
       !holds(Region::record_index, geometry.records, sizeof(IndexSlot)))
     return "the records do not fit in their regions";
-  if (!holds(Region::descriptors, geometry.sessions * kDescriptorsPerSession, sizeof(Descriptor)))
+  if (!holds(Region::descriptors, geometry.sessions, kDescriptorBytesPerSession))
     return "the descriptors of the sessions do not fit in their region";
+  if (!holds(Region::sessions, count_session_bytes(geometry.sessions), 1))
+    return "the waiters of the sessions do not fit in their region";
   constexpr uint64_t kBlocksMax = uint64_t{1} << 40;  // no sum of two runs over
   if (geometry.blocks > kBlocksMax ||
       !holds(Region::block_states, geometry.blocks + geometry.payment_blocks,
@@ -105,19 +101,13 @@ const char* Store::fault_of(const arena::Mapping& mapping) {
     const uint64_t first_count = mapping.first_cells(static_cast<CellTable>(t)).count;
     const uint64_t step = units_of(table_words(geometry, t));
     if (first_count < kCellsMin[t]) return "a table of cells is too small";
-    if (t >= arena::kListedTableCount && first_count == 0) break;  // the file ends before it
     if (table.first_unit < end) return "tables of cells overlap";
-    if (table.count > (units - table.first_unit) / step)
+    if (table.first_unit > units || table.count > (units - table.first_unit) / step)
       return "a table of cells is larger than its region";
     if (table.count != 0) end = table.first_unit + table.count * step;
   }
   if (mapping.first_cells(CellTable::accounts).count != mapping.first_cells(CellTable::profiles).count)
     return "the tables of accounts and of profiles differ in size";
-  // A file of format 8 may end after the holds or any later table, but not within a table.
-  if (geometry.payment_blocks != 0 && mapping.cells(CellTable::incarnations).count == 0 &&
-      (mapping.cells(CellTable::holds).count == 0 ||
-       (units - end) * kUnitBytes >= arena::kPageBytes))
-    return "a table of cells is larger than its region";
   return nullptr;
 }
 

@@ -55,11 +55,9 @@ class Store {
     const uint64_t slot = reference_slot(reference);
     return slot < uint64_t{sessions_} * kDescriptorsPerSession ? descriptors_ + slot : nullptr;
   }
-  // Whether there is all that later_room.h lists; not so in format 7.
-  bool has_later_room() const { return wide_bodies_ != nullptr; }
   // Returns where the body of a descriptor with this head stands: in bounds, whatever the head.
   BodyPlace body_of(Descriptor& descriptor, uint64_t head) const {
-    if (head & kWideHead && has_later_room()) [[unlikely]] {
+    if (head & kWideHead) [[unlikely]] {
       WideBody& wide = wide_bodies_[(&descriptor - descriptors_) / kDescriptorsPerSession];
       const uint32_t count = std::min(head_entries(head), kWideEntriesMax);
       return {wide.entries, wide.agreed, wide.note, count,
@@ -68,11 +66,6 @@ class Store {
     return {descriptor.entries, descriptor.agreed, descriptor.note,
             std::min(head_entries(head), kEntriesMax), std::min(head_notes(head), kNoteWordsMax)};
   }
-  // Payments have records of their own; not so in format 7.
-  bool has_payment_records() const { return payment_lines_ != 0; }
-  // Returns whether those records may have extensions, which they can from format 9 on.
-  bool has_payment_extensions() const { return has_payment_extensions_; }
-  uint32_t format() const { return mapping().header().format_version; }
   // Null when the reference names no line at which a record stands.
   PaymentRecord* find_payment(uint64_t reference) const;
   // The block in which a payment's record stands.
@@ -166,7 +159,6 @@ class Store {
   std::byte* payments_;
   uint64_t payment_lines_ = 0, block_lines_ = 0;
   uint64_t payment_line_mask_ = 0;
-  bool has_payment_extensions_ = false;
   PaidCells paid_cells_;
 };
 

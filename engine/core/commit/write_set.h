@@ -83,7 +83,6 @@ class WriteSet {
     return entries <= kWideEntriesMax && note_words <= kWideNoteWordsMax &&
            4 * entries + note_words <= kWideWordsMax;
   }
-  // A wide one is committed only where Store::has_later_room().
   bool is_wide() const {
     return count_ > base::tuning.narrow_entries_max || note_count_ > kNoteWordsMax;
   }

@@ -84,6 +84,15 @@ bool LogWriter::copy_record(uint32_t descriptor, uint64_t lsn) {
   return publish_record(image_of(record), lsn);
 }
 
+// The slot names a descriptor that has been used again, so readers take the copy.
+bool LogWriter::put_earlier_record(const Record& record) {
+  const uint64_t lsn = record.position.lsn();
+  const bool is_mark = record.kind == Kind::open || record.kind == Kind::seal;
+  store_.slot(lsn).hi.initialise(is_mark ? commit::make_mark(record.kind, record.position.term())
+                                         : commit::kReferenceBit);
+  return is_mark || publish_record(image_of(record), lsn);
+}
+
 // False: it is there already, or the ring has lapped this LSN, and then nobody is promised the
 // record any more. Bounded: a CAS is lost to a late copier of an LSN some laps below, of which
 // there are as many as sessions.

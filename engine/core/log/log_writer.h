@@ -39,6 +39,10 @@ class LogWriter {
   uint64_t commit_payment(const commit::PaymentRun& payment, commit::PaymentRecord& record,
                           uint64_t reference, const commit::PaymentExtension* extension = nullptr, bool is_pair = false);
 
+  // Adds a record from before the end of the log to a ring that no other thread uses yet. Returns
+  // false if there is no room. The caller lowers the floor.
+  bool put_earlier_record(const Record& record);
+
   uint64_t agreed_value(const commit::CommitResult& result, uint32_t entry) const {
     return committer_.agreed_value(result.descriptor, entry);
   }

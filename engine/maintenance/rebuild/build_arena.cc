@@ -12,7 +12,6 @@
 #include "maintenance/host/book_rights.h"
 #include "maintenance/host/introduction.h"
 #include "maintenance/rebuild/new_incarnation.h"
-#include "maintenance/rebuild/next_file.h"
 #include "maintenance/upkeep/clock_watch.h"
 #include "maintenance/upkeep/spill_scheduler.h"
 #include "node/announce.h"
@@ -54,7 +53,7 @@ Result<Replayed> load_cells(const Storage& storage, const ArenaSource& source,
 }
 
 Result<void> open_and_journal(const commit::Store& store, const ArenaSource& source, uint64_t term,
-                              journal::Appender& appender, bool must_seal) {
+                              journal::Appender& appender, const LastCommits& last_commits) {
   auto follower =
       log::Follower::open(store, {}, log::kJournalFollower, log::FullPolicy::refuse_payments,
                           log::Follower::Start::oldest);
@@ -66,7 +65,10 @@ Result<void> open_and_journal(const commit::Store& store, const ArenaSource& sou
   if (auto begun = begin_incarnation_if_due(writer, source.header.shape, journal_all); !begun)
     return begun;
   if (auto restarted = restart_clocks(store, writer, journal_all); !restarted) return restarted;
-  if (must_seal) commit::Executor(store).seal(term);
+  if (last_commits) {
+    if (auto committed = last_commits(writer); !committed) return committed;
+    commit::Executor(store).seal(term);
+  }
   return journal_all();
 }
 
@@ -209,30 +211,36 @@ Result<Replayed> build_follower(const Storage& storage, const ArenaSource& sourc
   return loaded;
 }
 
+Result<Recovery> recover_into(arena::Mapping& mapping, Storage& storage, const ArenaSource& source,
+                              journal::JournalState& state, const journal::AppenderOptions& options,
+                              const LastCommits& last_commits) {
+  auto loaded = load_arena(storage, source, mapping, BookUse::served);
+  if (!loaded) return loaded.error();
+  base::fault_point(FaultPoint::recover_after_load);
+  const uint64_t term = state.reserved_term + 1;
+  if (term >= kTermMax) return journal::no_term_left();
+  if (auto promised = promise_term(storage, state, term + 1); !promised) return promised.error();  // N1
+  const commit::Store store(mapping);
+  log::set_journal(store, {state.journal_id, state.reserved_term});
+  const journal::BookShape shape{.header = mapping.header(),
+                                 .owner = source.request.owner.value_or(getuid()),
+                                 .group = source.request.group.value_or(getgid()),
+                                 .mode = source.request.mode.value_or(arena::kModeDefault)};
+  auto appender = journal::Appender::open(storage, state.journal_id, shape, loaded->end, options);
+  if (!appender) return appender.error();
+  if (auto journaled = open_and_journal(store, source, term, **appender, last_commits); !journaled)
+    return journaled.error();
+  base::fault_point(FaultPoint::recover_before_rename);  // N3
+  return Recovery{std::move(*loaded), std::move(*appender)};
+}
+
 Result<Recovery> build_alone(Storage& storage, const ArenaSource& source,
                              journal::JournalState& state, const journal::AppenderOptions& options,
-                             bool seals_former_format) {
-  Recovery recovery;
+                             const LastCommits& last_commits) {
+  Result<Recovery> recovery = Recovery{};
   const auto created = arena::create(source.request, [&](arena::Mapping& mapping) -> Result<void> {
-    auto loaded = load_arena(storage, source, mapping, BookUse::served);
-    if (!loaded) return loaded.error();
-    base::fault_point(FaultPoint::recover_after_load);
-    const uint64_t term = state.reserved_term + 1;
-    if (term >= kTermMax) return journal::no_term_left();
-    if (auto promised = promise_term(storage, state, term + 1); !promised) return promised;  // N1
-    const commit::Store store(mapping);
-    log::set_journal(store, {state.journal_id, state.reserved_term});
-    const journal::BookShape shape{.header = mapping.header(),
-                                   .owner = source.request.owner.value_or(getuid()),
-                                   .group = source.request.group.value_or(getgid()),
-                                   .mode = source.request.mode.value_or(arena::kModeDefault)};
-    auto appender = journal::Appender::open(storage, state.journal_id, shape, loaded->end, options);
-    if (!appender) return appender.error();
-    recovery = {std::move(*loaded), std::move(*appender)};
-    auto journaled = open_and_journal(store, source, term, *recovery.appender,
-                                      seals_former_format && has_former_cells(mapping));
-    if (journaled) base::fault_point(FaultPoint::recover_before_rename);  // N3
-    return journaled;
+    recovery = recover_into(mapping, storage, source, state, options, last_commits);
+    return recovery ? Result<void>() : recovery.error();
   });
   if (!created) return created.error();
   return recovery;

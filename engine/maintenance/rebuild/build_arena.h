@@ -70,10 +70,16 @@ struct Recovery {
   std::unique_ptr<journal::Appender> appender;  // idle, and positioned after the arena's records
 };
 // Builds a single host's arena in a new term, with all its records synced. An error leaves no book.
-// With `seals_former_format`, a book of an earlier format stays closed for its upgrade.
+// If there are `last_commits`, they are made in that term, which is then sealed.
+using LastCommits = std::function<Result<void>(log::LogWriter&)>;
 Result<Recovery> build_alone(journal::Storage& storage, const ArenaSource& source,
                              journal::JournalState& state, const journal::AppenderOptions& options,
-                             bool seals_former_format);
+                             const LastCommits& last_commits = {});
+// Does the same in a file that has no name.
+Result<Recovery> recover_into(arena::Mapping& mapping, journal::Storage& storage,
+                              const ArenaSource& source, journal::JournalState& state,
+                              const journal::AppenderOptions& options,
+                              const LastCommits& last_commits);
 
 // Journals the ring's records and publishes them as durable. No session may commit meanwhile.
 Result<void> journal_all_records(const commit::Store& store, journal::Appender& appender,

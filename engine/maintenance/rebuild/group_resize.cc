@@ -3,34 +3,19 @@
 #include <algorithm>
 #include <cstring>
 
+#include "api/core.h"
 #include "base/assert.h"
-#include "base/error.h"
-#include "base/window.h"
-#include "history/journal_layouts.h"
 #include "journal/checkpoint.h"
 #include "journal/entry_mending.h"
 #include "log/durable.h"
 #include "log/follower.h"
 #include "log/log_reader.h"
+#include "migration/book/id_recall.h"
 #include "support/event_log.h"
 
 namespace casbook::daemon {
 
-using base::error_of;
-
 namespace {
-
-NewLimits limits_in(const journal::ResizeOrder& order) {
-  NewLimits limits{.accounts = order.accounts,
-                   .payments = order.payments,
-                   .leases = order.leases,
-                   .ledgers = order.ledgers,
-                   .window = std::chrono::milliseconds(order.window_ms),
-                   .holds = order.holds};
-  if (order.sessions != 0) limits.sessions = order.sessions;
-  if (order.records != 0) limits.records = order.records;
-  return limits;
-}
 
 // An io_error, such as a lack of descriptors, says nothing about the file.
 bool is_checkpoint_lost(const Error& error) {
@@ -41,12 +26,6 @@ bool is_checkpoint_lost(const Error& error) {
 
 Result<journal::ResizeOrder> try_resize(const Config& config, const commit::Store& old,
                                         const NewLimits& limits) {
-  // Relaxed: the word is not cleared while this host leads.
-  if (limits.window > base::kShortWindowMax &&
-      old.replication().are_members_current.load_relaxed() == 0)
-    return error_of(Code::format_older,
-                    "window: more than 366 days needs every host of the cluster to be running "
-                    "this release");
   // A subscriber that is attached reads the old file to its end.
   if (auto read = expect_subscribers_caught_up(old, Subscribers::absent); !read)
     return read.error();
@@ -57,16 +36,14 @@ Result<journal::ResizeOrder> try_resize(const Config& config, const commit::Stor
                              .payments = geometry.payments,
                              .leases = geometry.leases,
                              .ledgers = geometry.ledgers,
-                             .window_ms = geometry.window_ms,
                              .sessions = limits.sessions.value_or(0),
                              .records = limits.records.value_or(0),
+                             .date_ms = book::read_book_date(old),
                              .holds = uint64_t{1000} * geometry.hold_thousands};
   const auto tried = arena::create_unnamed(*request, [&](arena::Mapping& next) -> Result<void> {
-    const auto time = fill_next_file(old, next, log::last_position(old));
-    if (!time) return time.error();
-    order.date_ms = time->date_ms, order.horizon = time->horizon;
+    commit::Store::format_cells(next);
     order.layout_digest = journal::digest_cell_layout(next.header());
-    return {};
+    return fill_next_file(old, next, log::last_position(old), order.date_ms);
   });
   if (!tried) return tried.error();
   return order;
@@ -86,25 +63,22 @@ Result<void> remove_damaged_checkpoints_after(journal::Storage& storage, Positio
   return {};
 }
 
-Result<void> checkpoint_resized_book(const Config& config, const commit::Store& old,
+Result<void> checkpoint_resized_book(const Config& config, const std::shared_ptr<api::Core>& old,
                                      const raft::LogEntry& entry, journal::Storage& storage,
                                      journal::CheckpointRequest request) {
   const auto decoded = journal::decode_resize_order(entry.body);
   CASBOOK_ASSERT(decoded);
   const journal::ResizeOrder& order = *decoded;
-  auto planned =
-      plan_next_file(old.mapping(), config.create.directory, config.book, limits_in(order));
+  const auto planned = plan_ordered_file(*old->mapping, config.create.directory, config.book, order);
   if (!planned) return planned.error();
-  if (!history::try_match_layout(order, *planned))
-    return error_of(Code::format_newer,
-                    "the leader's release uses a different layout for the book. Install the same "
-                    "release on this host");
+  if (planned->geometry.is_converted() && !old->mapping->geometry().is_converted())
+    if (auto written = migration::write_converted_runs(old, entry.last()); !written) return written;
   return arena::create_unnamed(*planned, [&](arena::Mapping& next) -> Result<void> {
-    const auto filled =
-        fill_next_file(old, next, entry.last(), book::MigrationTime{order.date_ms, order.horizon});
-    if (!filled) return filled.error();
+    commit::Store::format_cells(next);
+    auto filled = fill_next_file(old->store, next, entry.last(), order.date_ms, {order.former_horizon});
+    if (!filled) return filled;
     // The new file would not be quarantined, and its checkpoint would preserve the damage.
-    if (old.closed_code() == Code::quarantined) return Code::quarantined;
+    if (old->store.closed_code() == Code::quarantined) return Code::quarantined;
     auto shape = journal::shape_of(next);
     if (!shape) return shape.error();
     shape->founding_digest = request.shape.founding_digest;

@@ -26,7 +26,7 @@ Result<void> remove_damaged_checkpoints_after(journal::Storage& storage, Positio
 
 // Executes the order in `entry`, up to writing a checkpoint at its position. `old` must end just
 // before the order. `request` must have the journal's ID, and the founding digest in its shape.
-Result<void> checkpoint_resized_book(const Config& config, const commit::Store& old,
+Result<void> checkpoint_resized_book(const Config& config, const std::shared_ptr<api::Core>& old,
                                      const raft::LogEntry& entry, journal::Storage& storage,
                                      journal::CheckpointRequest request);
 

@@ -76,12 +76,16 @@ class HistoryReplay {
     if (!resize_) return write_checkpoint(store);
     header().shape.header = resize_->layout;
     last_ = resize_->after;
+    const bool is_conversion =
+        resize_->layout.geometry.is_converted() && !mapping.geometry().is_converted();
+    // Only the source has the IDs that the conversion has brought back from the history.
+    if (is_conversion && options_.runs == IdRuns::written)
+      book_.runs = backup::restore_later_runs(from_, last_.value, to_.describe());
     return with_book([&](arena::Mapping& next) {
-      const auto filled = fill_next_file(store, next, last_,
-                                         book::MigrationTime{resize_->date_ms, resize_->horizon});
-      const bool is_single_host = resize_->written_ms != 0;
-      if (filled && is_single_host) book::carry_shorter_window(store, commit::Store(next));
-      return filled ? write_checkpoint(commit::Store(next)) : filled.error();
+      commit::Store::format_cells(next);
+      const migration::FormerResize former{resize_->former_horizon, resize_->written_ms != 0};
+      const auto filled = fill_next_file(store, next, last_, resize_->date_ms, former);
+      return filled ? write_checkpoint(commit::Store(next)) : filled;
     });
   }
 
@@ -151,7 +155,7 @@ class HistoryReplay {
         return describe_unknown_resize();
       resize_ = {.after = position,
                  .date_ms = order->date_ms,
-                 .horizon = order->horizon,
+                 .former_horizon = order->former_horizon,
                  .layout = *layout_};
     } else {
       return fits_layout_ ? apply(record, cells) : describe_unknown_resize();

@@ -89,7 +89,7 @@ std::shared_ptr<ServedArena> HostedArena::served() const { return current(); }
 // --- having one ---
 
 Result<std::shared_ptr<HostedArena::Arena>> HostedArena::open_arena() {
-  auto locked = run_patiently([this] { return must_stop(); }, [&] { return lock_arena(config_); });
+  auto locked = run_patiently([this] { return must_stop(); }, [&] { return lock_arena(config_, arena::Layouts::any); });
   if (!locked) return locked.error();
   auto arena = std::make_shared<Arena>(config_, std::move(*locked));
   const uint64_t id = log::journal_of(arena->store()).id;
@@ -381,7 +381,7 @@ Result<void> HostedArena::apply_resize_order(Arena& arena, const raft::LogEntry&
     if (auto removed = remove_damaged_checkpoints_after(storage_, entry.last()); !removed)
       return removed;
     return checkpoint_resized_book(
-        config_, arena.store(), entry, storage_,
+        config_, arena.core(), entry, storage_,
         {.journal_id = state_.journal_id, .shape = {.founding_digest = founding_digest_}});
   };
   const auto write_patiently = [&] { return run_patiently([this] { return must_stop(); }, write); };

@@ -11,6 +11,7 @@
 #include "commit/check.h"
 #include "commit/executor.h"
 #include "history/archive.h"
+#include "history/retention.h"
 #include "journal/installation.h"
 #include "journal/restore_terms.h"
 #include "journal/segment_records.h"
@@ -20,7 +21,6 @@
 #include "maintenance/host/book_rights.h"
 #include "maintenance/host/introduction.h"
 #include "maintenance/rebuild/build_arena.h"
-#include "maintenance/rebuild/next_file.h"
 #include "maintenance/rebuild/older_copy.h"
 #include "maintenance/rebuild/stale_arena.h"
 #include "node/announce.h"
@@ -41,56 +41,12 @@ class Opening {
       : config_(config), storage_(storage), own_file_(own_file) {}
 
   Result<Opened> run() {
-    if (auto done = look_and_choose(); !done) return done.error();
-    if (!is_to_upgrade()) return std::move(opened_);
-    try_upgrade();
-    // Whatever came of it, memory and disk are as a start may find them.
-    opened_ = {};
-    rejected_.reset();
-    if (auto done = look_and_choose(); !done) return done.error();
+    if (auto found = look(); !found) return found.error();
+    if (auto chosen = choose(); !chosen) return chosen.error();
     return std::move(opened_);
   }
 
  private:
-  Result<void> look_and_choose() {
-    if (auto found = look(); !found) return found;
-    return choose();
-  }
-
-  bool is_to_upgrade() const { return may_upgrade_ && has_former_cells(served().mapping()); }
-
-  void try_upgrade() {
-    may_upgrade_ = false;
-    const int64_t begun = base::monotonic_ns();
-    if (const auto upgraded = upgrade_book(); !upgraded)
-      return log_event(Severity::warn, "book_not_upgraded",
-                       {{"book", config_.book},
-                        {"error", upgraded.error().message()},
-                        {"hint",
-                         "the book is served in its old format. The daemon retries the upgrade at "
-                         "its next start"}});
-    log_event(Severity::info, "book_upgraded",
-              {{"book", config_.book},
-               {"former_format", uint64_t{arena::kFormatVersionOldest}},
-               {"format", uint64_t{arena::kFormatVersion}},
-               {"ms", (base::monotonic_ns() - begun) / 1'000'000}});
-  }
-
-  Result<void> upgrade_book() {
-    const commit::Store& store = served().store();
-    const auto request =
-        plan_next_file(store.mapping(), config_.create.directory, config_.book, {});
-    if (!request) return request.error();
-    if (!log::is_journaled(store)) return resize_locked(served().core(), *request, &storage_);
-    // Payers of a killed daemon are still at work: they are not stopped in vain.
-    if (auto read = expect_subscribers_caught_up(store, Subscribers::all); !read) return read;
-    served().shut();
-    if (auto synced = journal_all_records(store, *opened_.appender, served().follower()); !synced)
-      return synced;
-    opened_.appender.reset();
-    return resize_locked(served().core(), *request, &storage_);
-  }
-
   // What is there: the journal's state, and the arena.
   Result<void> look() {
     const auto state = open_journal(storage_);
@@ -153,22 +109,11 @@ class Opening {
   // A quick look; all of it where nobody pays meanwhile.
   Result<void> check() {
     const commit::Store& store = served().store();
-    base::Findings findings;
-    commit::check_log(store, findings);
-    if (findings.list().empty()) commit::check_descriptors(store, findings);
-    if (findings.list().empty()) log::check_records(store, findings);
-    const bool is_own = store.mapping().header().incarnation == own_file_;
-    if (findings.list().empty() && !served().is_open() && !is_own) {
-      const CheckReport report = BookAccess::wrap(served().core()).check();
-      for (const std::string& problem : report.problems) findings.add(problem);
-    }
-    if (!findings.list().empty()) return error_of(Code::damaged, findings.list().front());
-    if (is_older_copy(store, storage_))
-      return error_of(
-          Code::damaged,
-          served().mapping().path() +
-              " is an older copy of the book: it lacks records that are in the journal");
-    return {};
+    if (auto sound = check_ring(store, storage_); !sound) return sound;
+    if (served().is_open() || store.mapping().header().incarnation == own_file_) return {};
+    const CheckReport report = BookAccess::wrap(served().core()).check();
+    if (report.problems.empty()) return {};
+    return error_of(Code::damaged, report.problems.front());
   }
 
   ServedArena& served() const { return *opened_.arena; }
@@ -176,7 +121,10 @@ class Opening {
   Result<ArenaSource> find_own_source() const {
     const auto wanted = plan_book(config_);
     if (!wanted) return wanted.error();
-    return find_source(storage_, opened_.state.journal_id, *wanted);
+    auto source = find_source(storage_, opened_.state.journal_id, *wanted);
+    if (!source || source->request.geometry.is_converted()) return source;
+    return error_of(Code::format_older,
+                    storage_.describe() + " has yet to be converted. Start the daemon again");
   }
 
   // The arena is the last copy of what the journal lacks: it goes only when the journal is known to
@@ -222,7 +170,7 @@ class Opening {
     if (!source) return source.error();
     if (!has_journal_)
       if (auto written = journal::write_state(storage_, opened_.state); !written) return written;
-    auto built = build_alone(storage_, *source, opened_.state, appender_options(), may_upgrade_);
+    auto built = build_alone(storage_, *source, opened_.state, appender_options());
     if (!built) return built.error();
     log_event(Severity::info, has_journal_ ? "book_recovered" : "book_created",
               {{"book", config_.book},
@@ -294,7 +242,6 @@ class Opening {
       }
       if (!cleared) return cleared;
     }
-    if (is_to_upgrade()) return {};
     if (served().core()->has_retired())
       return error_of(Code::book_moved,
                       "a resize of the book was interrupted. Run `casbook resize` again");
@@ -306,8 +253,10 @@ class Opening {
     const uint64_t next = served().follower().next_lsn();
     log::Record before;
     const bool is_known = next > 1 && log::fetch(store, next - 1, before) == log::Fetch::got;
-    if (past::has_archive(storage_.describe()))
-      if (auto kept = past::archive_ring(storage_.describe(), store, next); !kept) return kept;
+    if (auto kept = past::archive_ring(storage_.describe(), store, next); !kept) return kept;
+    // The ring may have lost the first records before the book got a daemon.
+    if (const uint64_t floor = log::log_floor(store); floor > commit::kFirstLsn)
+      if (auto marked = past::mark_dropped(storage_.describe(), {floor - 1}); !marked) return marked;
     opened_.is_adopted = true;
     opened_.adopted_lsn = next;
     log_event(Severity::info, "book_adopted", {{"book", config_.book}, {"lsn", next}});
@@ -320,19 +269,14 @@ class Opening {
     const commit::Store& store = served().store();
     if (auto held = served().hold_ring(log::Follower::Start::oldest); !held) return held;
     const Position durable = log::durable_position(store);
-    auto end = journal::end_at(storage_, opened_.state.journal_id, durable.lsn());
+    const auto end = find_durable_end(store, storage_);
     if (!end) return end.error();
-    if (end->position() != durable)
-      return error_of(Code::damaged,
-                      storage_.describe() + ": the record at lsn " + std::to_string(durable.lsn()) +
-                          " has a different term from the record that was acknowledged as durable");
     if (served().follower().next_lsn() > durable.lsn() + 1)
       return error_of(Code::damaged, "records are missing: the record ring begins at lsn " +
                                          std::to_string(served().follower().next_lsn()) +
                                          ", but the journal is durable only up to lsn " +
                                          std::to_string(durable.lsn()));
     if (auto ready = open_appender(*end); !ready) return ready;
-    if (is_to_upgrade()) return {};
     // What the file says and the arena does not was promised by a daemon that died in between.
     if (auto opened = open_gate(storage_, opened_); !opened) return opened;
     log_event(Severity::info, "book_resumed",
@@ -343,7 +287,7 @@ class Opening {
   const Config& config_;
   journal::DirectoryStorage& storage_;
   const uint64_t own_file_;
-  bool has_journal_ = false, may_upgrade_ = true;
+  bool has_journal_ = false;
   std::optional<Error> rejected_;
   Opened opened_;
 };
@@ -391,6 +335,28 @@ Result<LockedJournal> lock_own_journal(const std::string& directory) {
   const auto state = open_journal(**storage);
   if (!state) return state.error();
   return LockedJournal{std::move(*storage), std::move(*lock), *state};
+}
+
+Result<void> check_ring(const commit::Store& store, const journal::Storage& storage) {
+  base::Findings findings;
+  commit::check_log(store, findings);
+  if (findings.list().empty()) commit::check_descriptors(store, findings);
+  if (findings.list().empty()) log::check_records(store, findings);
+  if (!findings.list().empty()) return error_of(Code::damaged, findings.list().front());
+  if (!is_older_copy(store, storage)) return {};
+  return error_of(Code::damaged,
+                  store.mapping().path() +
+                      " is an older copy of the book: it lacks records that are in the journal");
+}
+
+Result<journal::JournalEnd> find_durable_end(const commit::Store& store,
+                                             const journal::Storage& storage) {
+  const Position durable = log::durable_position(store);
+  auto end = journal::end_at(storage, log::journal_of(store).id, durable.lsn());
+  if (!end || end->position() == durable) return end;
+  return error_of(Code::damaged,
+                  storage.describe() + ": the record at lsn " + std::to_string(durable.lsn()) +
+                      " has a different term from the record that was acknowledged as durable");
 }
 
 Result<void> open_gate(journal::Storage& storage, Opened& opened) {

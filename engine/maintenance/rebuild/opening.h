@@ -11,8 +11,8 @@
 //   not journaled there              the same where nothing was ever committed in it
 //   another's, or one of both is missing: refused, nothing is touched
 //
-// A book in the former format is then sealed, journaled to its end and upgraded (resize.h) before
-// its gate opens. Where that fails it is served as it is. A node begins as node_ground.h says.
+// A book of an earlier release has been converted before (migration/host). A node begins as
+// node_ground.h says.
 #pragma once
 
 #include "journal/appender.h"
@@ -37,6 +37,12 @@ struct LockedJournal {
 // Opens a journal for a command that writes it in the daemon's place. Errors: book_missing,
 // already_served; no_permission: the daemon could not read what another user wrote.
 Result<LockedJournal> lock_own_journal(const std::string& directory);
+
+// Returns what is wrong with the log of an arena, by a quick look. Errors: damaged.
+Result<void> check_ring(const commit::Store& store, const journal::Storage& storage);
+// Returns where the journal goes on: behind what the arena knows to be durable. Errors: damaged.
+Result<journal::JournalEnd> find_durable_end(const commit::Store& store,
+                                             const journal::Storage& storage);
 
 struct Opened {
   std::unique_ptr<ServedArena> arena;

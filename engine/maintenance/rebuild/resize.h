@@ -1,5 +1,5 @@
-// Moves a book to a new file with other limits, or in this release's format. The book is closed and
-// copied. The remaining steps depend on how it is kept:
+// Moves a book to a new file with other limits. The book is closed and copied. The remaining
+// steps depend on how it is kept:
 //
 // - Without a journal, the new file takes the name (arena::replace()), open in the next term.
 // - With a journal, a checkpoint of the new file is written beside it. The old file retires, the
@@ -19,7 +19,6 @@
 //   Z5 marked: the next daemon finishes the installation, and builds the book from that
 #pragma once
 
-#include <chrono>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -41,34 +40,19 @@ namespace casbook::daemon {
 
 // The limits of CreateOptions. An absent one keeps its value.
 struct NewLimits {
-  std::optional<uint64_t> accounts{}, payments{}, payments_per_day{}, leases{}, ledgers{};
+  std::optional<uint64_t> accounts{}, payments{}, leases{}, ledgers{};
   std::optional<uint64_t> sessions{}, records{};
-  std::optional<std::chrono::milliseconds> window{};
   std::optional<uint64_t> holds{};
-  bool grows_in_place = false;  // reserves the addresses for that
   bool operator==(const NewLimits&) const = default;
-};
-
-// Whether to keep the records of a single host's journal, which a resize replaces. They are kept in
-// the archive, which is created if necessary.
-enum class History { keep, drop };
-
-struct Resized {
-  uint32_t old_format = 0, format = 0;
 };
 
 using AskDaemon = std::function<Result<void>(bool is_replicated)>;
 // Resizes a book, which needs memory for both files at once. Calls `ask` if a daemon has to do the
-// work. These errors leave the book unchanged: bad_argument if a limit is too small, already_served
-// by an earlier release, backpressure if a subscriber has unread records, book_closed if the daemon
-// was killed, quarantined, damaged, and the errors of creating a book, of the journal and of `ask`.
-Result<Resized> resize_or_ask(const std::string& directory, const std::string& book,
-                              const NewLimits& limits, History history, const AskDaemon& ask);
-// Resizes for a caller that holds the locks of the book and of `storage`. That is the book's
-// journal, or the one that is about to adopt the book, or null.
-Result<void> resize_locked(const std::shared_ptr<api::Core>& core,
-                           const arena::CreateRequest& request, journal::Storage* storage,
-                           History history = History::keep);
+// work. These errors leave the book unchanged: bad_argument if a limit is too small, backpressure
+// if a subscriber has unread records, book_closed if the daemon was killed, quarantined, damaged,
+// and the errors of creating a book, of the journal and of `ask`.
+Result<void> resize_or_ask(const std::string& directory, const std::string& book,
+                           const NewLimits& limits, const AskDaemon& ask);
 
 // The steps by which the daemon of a single host leaves the book to a resize.
 struct ServiceSteps {
@@ -81,9 +65,6 @@ struct ServiceSteps {
 // the steps that have run, and the file may have retired (Z4, Z5).
 Result<void> resize_served(const std::shared_ptr<api::Core>& core,
                            const arena::CreateRequest& request, journal::Storage& storage,
-                           History history, const ServiceSteps& steps);
-
-// Returns the format of the book's cells, and the one that upgrade() brings.
-Result<Resized> format_of(const std::string& directory, const std::string& book);
+                           const ServiceSteps& steps);
 
 }  // namespace casbook::daemon

@@ -8,7 +8,6 @@
 namespace casbook::daemon {
 
 void HoldExpiry::look() {
-  if (core_.tables.hold_cells() == 0) return;
   due_.follow(kCellsPerScan);
   const int64_t age_ms = book::Age(core_.store, core_.tables).now_ms();
   if (due_.may_have_due(age_ms)) expire_due(age_ms);

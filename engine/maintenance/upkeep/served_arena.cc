@@ -15,8 +15,8 @@
 
 namespace casbook::daemon {
 
-Result<LockedArena> lock_arena(const Config& config) {
-  auto core = api::open_core(config.create.directory, config.book, arena::Access::read_write);
+Result<LockedArena> lock_arena(const Config& config, arena::Layouts layouts) {
+  auto core = api::open_core(config.create.directory, config.book, arena::Access::read_write, layouts);
   if (!core) return core.error();
   auto lock = LockFile::hold(*(*core)->mapping);
   if (!lock) return lock.error();
@@ -56,7 +56,7 @@ void ServedArena::begin_service(journal::Storage& storage, uint64_t journal_id,
                                 const std::function<void(Checkpoints&)>& equip) {
   CASBOOK_ASSERT(follower_);  // hold_ring() comes first.
   tell_kept_limits(config_, mapping());
-  offer_configured_growth(config_, store());
+  offer_all_growth(store());
   // Backups copy it from there. A full disk leaves the former copy.
   if (!config_.text.empty())
     (void)!backup::update_text_file(storage, backup::kConfigCopyName, config_.text);
@@ -89,10 +89,10 @@ void ServedArena::look_after(uint64_t bytes_written, bool may_commit) {
       scrub_->suspect_history(*lsn);
     if (scrub_) scrub_->begin_if_due([this] { return checkpoints_->readable_end_lsn(); });
   }
-  clock_watch_.look(*core(), may_commit && store().is_leading());
-  if (may_commit && store().is_leading()) hold_expiry_.look();
-  if (spilling_) spilling_->look(may_commit && store().is_leading());
-  window_watch_.look(store(), base::monotonic_ns());
+  const bool commits = may_commit && store().is_leading() && mapping().geometry().is_converted();
+  clock_watch_.look(*core(), commits);
+  if (commits) hold_expiry_.look();
+  if (spilling_) spilling_->look(commits);
   term_watch_.look(term());
 }
 

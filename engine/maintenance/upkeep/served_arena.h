@@ -1,5 +1,5 @@
 // One file of a book and the daemon's state for it: the lock, the journal's subscription,
-// checkpoints, and the clock and window watches. Single hosts and cluster nodes both use it.
+// checkpoints, and the clock watch. Single hosts and cluster nodes both use it.
 //
 //   lock_arena() --> hold_ring() --> begin_service() --> look_after(), every 20 ms
 //
@@ -28,7 +28,7 @@ struct LockedArena {
   LockFile lock;
 };
 // Attaches the configured book. Errors: those of attaching; already_served.
-Result<LockedArena> lock_arena(const Config& config);
+Result<LockedArena> lock_arena(const Config& config, arena::Layouts layouts = arena::Layouts::converted);
 
 class ServedArena {
  public:
@@ -41,7 +41,7 @@ class ServedArena {
   void begin_service(journal::Storage& storage, uint64_t journal_id,
                      const std::function<void(Checkpoints&)>& equip);
   // Begins a checkpoint, an update of the index or a scrub when it is due, keeps the book's age,
-  // ends due holds, spills old payment IDs, and watches the clock and the window.
+  // ends due holds, spills old payment IDs, and watches the clock.
   void look_after(uint64_t bytes_written, bool may_commit);
   // Removes the segments that no checkpoint needs, up to entry `log_base`, when an argument differs
   // from the last call's. Never blocks.
@@ -95,7 +95,6 @@ class ServedArena {
   journal::BookShape shape_{};
   ClockWatch clock_watch_;
   HoldExpiry hold_expiry_{*locked_.core};
-  WindowWatch window_watch_;
   TermWatch term_watch_;
   std::unique_ptr<SpillScheduler> spilling_;
   bool was_demanded_ = false;  // the collector's last wait was ended by a caller

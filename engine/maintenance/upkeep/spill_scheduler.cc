@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/clock.h"
-#include "book/ids/window_fill.h"
+#include "book/ids/table_fill.h"
 #include "book/pay/hold_reading.h"
 #include "history/catalog.h"
 #include "log/log_reader.h"
@@ -17,8 +17,8 @@ namespace casbook::daemon {
 
 namespace {
 
-// A book whose tables hold its whole window with room to spare never spills. Once a book does, it
-// spills earlier, which leaves more room for bursts.
+// A book whose tables have room to spare never spills. Once a book does, it spills earlier,
+// which leaves more room for bursts.
 constexpr double kFirstSpillShare = 0.7;
 constexpr double kSpillShare = 0.4;
 constexpr int64_t kSpillRetryNs = 1'000'000'000;
@@ -30,14 +30,6 @@ constexpr int64_t kRepairRetryNs = 5'000'000'000;
 
 bool is_failure(const Result<void>& result) {
   return !result && result.error().code != Code::wait_cancelled;
-}
-
-spill::Expiry read_expiry(const api::Core& core) {
-  const book::Age age(core.store, core.tables);
-  const int64_t now_ms = base::wall_clock_ms();
-  return {.horizon = age.peek_horizon(),
-          .date_ms = now_ms - age.clock_ahead_ms(now_ms),
-          .window_ms = static_cast<int64_t>(core.mapping->geometry().window_ms)};
 }
 
 // Returns what a spill would free, as a share of the room that the open holds leave. A table that
@@ -92,7 +84,7 @@ bool SpillScheduler::is_spill_due(const book::SpillState& state) {
   if (std::exchange(sampled_end_, end) == end) return false;
   const double share = state.begun == 0 ? kFirstSpillShare : kSpillShare;
   const bool is_due =
-      book::estimate_window_share(store) >= share || estimate_hold_share(*core_) >= share;
+      book::estimate_id_share(store) >= share || estimate_hold_share(*core_) >= share;
   if (is_due) sampled_end_ = 0;  // The commit may fail.
   return is_due;
 }
@@ -102,7 +94,7 @@ void SpillScheduler::look(bool may_commit) {
   if (!lock || is_stopped_) return;
   const api::Core& core = *core_;
   book::SpillState state = book::read_spill_state(core.store, core.tables);
-  if (may_commit && book::can_spill(core.store, core.tables)) {
+  if (may_commit && book::can_spill(core.store)) {
     const uint64_t covered = ids_.state().published.covered;
     if (state.is_under_way() && covered >= state.begun) {
       commit_in_own_session(core, [&](auto& writer) { end_spill(writer, core.tables, covered); });
@@ -190,7 +182,7 @@ void SpillScheduler::compact() {
   const int64_t begun_ns = base::monotonic_ns();
   if (begun_ns < next_merge_ns_) return;
   const auto compacted =
-      ids_.compact(read_expiry(*core_), [this] { return compactor_.must_stop(); });
+      ids_.compact([this] { return compactor_.must_stop(); });
   if (compacted) {
     if (*compacted)
       next_compaction_ns_ = 0;

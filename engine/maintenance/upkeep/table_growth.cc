@@ -23,6 +23,12 @@ using arena::GrowingTable;
 
 namespace {
 
+std::optional<uint64_t>& limit_of(NewLimits& limits, GrowingTable table) {
+  constexpr std::optional<uint64_t> NewLimits::* kLimits[] = {
+      &NewLimits::accounts, &NewLimits::ledgers, &NewLimits::holds, &NewLimits::leases};
+  return limits.*kLimits[static_cast<uint32_t>(table)];
+}
+
 Error exceeds_memory_max(const Config& config) {
   return base::error_of(Code::no_memory,
                         "the book would exceed arena.memory_max (" +
@@ -32,23 +38,14 @@ Error exceeds_memory_max(const Config& config) {
 }
 
 Result<GrowthPlan> plan_growth_by_resize(const Config& config, const api::Core& core,
-                                         GrowingTable table, bool may_convert) {
+                                         GrowingTable table) {
   const arena::Mapping& file = *core.mapping;
-  if (file.header().format_version < arena::kFormatVersionExtended)
-    return base::error_of(Code::format_older,
-                          "the book has the format of an earlier release. Run `casbook upgrade`");
   if (!expect_subscribers_caught_up(core.store, Subscribers::absent))
     return base::error_of(Code::backpressure,
                           "a subscriber that is not running has unread records. Start it, or "
                           "remove it with `casbook unfollow`");
-  constexpr std::optional<uint64_t> NewLimits::* kLimits[] = {
-      &NewLimits::accounts, &NewLimits::ledgers, &NewLimits::holds, &NewLimits::leases};
-  NewLimits limits{.grows_in_place = may_convert};
-  // The hashed tables hold more than their capacity.
-  for (const GrowingTable each : arena::kGrowingTables)
-    if (each == table || file.count_doublings(each) != 0)
-      limits.*kLimits[static_cast<uint32_t>(each)] =
-          std::max(file.capacity(each) * (each == table ? 2 : 1), measure_use(core, each));
+  NewLimits limits = find_present_limits(core);
+  limit_of(limits, table) = std::max(2 * file.capacity(table), measure_use(core, table));
   const auto next = plan_next_file(file, config.create.directory, config.book, limits);
   if (!next) return next.error();
   const uint64_t bytes = count_book_bytes(*next);
@@ -66,12 +63,20 @@ uint64_t measure_use(const api::Core& core, GrowingTable table) {
   // A lease that has lapsed gives up its cell to the next one.
   if (table == GrowingTable::leases) return lease::Listing(core.store, core.lives).count().held;
   const book::HoldFill holds = book::estimate_hold_fill(core.store, core.tables);
-  return holds.used - (book::can_spill(core.store, core.tables) ? holds.spillable : 0);
+  return holds.used - (book::can_spill(core.store) ? holds.spillable : 0);
 }
 
-Result<GrowthPlan> plan_growth(const Config& config, const api::Core& core, GrowingTable table,
-                               bool may_convert) {
-  CASBOOK_ASSERT(config.memory_bytes_max != 0);
+// The hashed tables hold more than their capacity. One that has never doubled is copied as it
+// stands if it does not fit otherwise.
+NewLimits find_present_limits(const api::Core& core) {
+  NewLimits limits;
+  for (const GrowingTable table : arena::kGrowingTables)
+    if (core.mapping->count_doublings(table) != 0)
+      limit_of(limits, table) = std::max(core.mapping->capacity(table), measure_use(core, table));
+  return limits;
+}
+
+Result<GrowthPlan> plan_growth(const Config& config, const api::Core& core, GrowingTable table) {
   const arena::Mapping& file = *core.mapping;
   const bool is_open = core.store.control().gate.load_acquire() & 1;  // [gate] Only looked at.
   if (!is_open && core.store.closed_code() == Code::quarantined)
@@ -82,7 +87,7 @@ Result<GrowthPlan> plan_growth(const Config& config, const api::Core& core, Grow
   const arena::Doublings now = file.doublings();
   const arena::Doublings next = now.with(table, now.of(table) + 1);
   if (!file.reserved_doublings().covers(next))
-    return plan_growth_by_resize(config, core, table, may_convert);
+    return plan_growth_by_resize(config, core, table);
   if (arena::count_used_bytes(file.header(), next) > config.memory_bytes_max)
     return exceeds_memory_max(config);
   return GrowthPlan{.table = table, .doublings = next};
@@ -105,9 +110,8 @@ constexpr uint32_t kRetryDoublingsMax = 10;
 
 }  // namespace
 
-void offer_configured_growth(const Config& config, const commit::Store& store) {
-  const bool may_grow = config.memory_bytes_max != 0 && store.has_payment_extensions();
-  for (const GrowingTable table : arena::kGrowingTables) log::offer_growth(store, table, may_grow);
+void offer_all_growth(const commit::Store& store) {
+  for (const GrowingTable table : arena::kGrowingTables) log::offer_growth(store, table, true);
 }
 
 Result<void> grow_in_place(const api::Core& core, arena::Doublings doublings,
@@ -121,23 +125,21 @@ Result<void> grow_in_place(const api::Core& core, arena::Doublings doublings,
   return {};
 }
 
-std::optional<GrowthPlan> TableGrowth::look(const api::Core& core, bool may_convert) {
-  if (config_.memory_bytes_max == 0) return std::nullopt;
+std::optional<GrowthPlan> TableGrowth::look(const api::Core& core) {
   if (log::has_approved_growth(core.store)) {
     commit_in_own_session(core, log::commit_growth);
     return std::nullopt;
   }
   for (const GrowingTable table : arena::kGrowingTables) {
-    auto plan = plan_if_due(core, table, may_convert);
+    auto plan = plan_if_due(core, table);
     log::offer_growth(core.store, table,
-                      watch_of(table).obstacle.empty() && core.store.has_payment_extensions());
+                      watch_of(table).obstacle.empty());
     if (plan) return plan;
   }
   return std::nullopt;
 }
 
-std::optional<GrowthPlan> TableGrowth::plan_if_due(const api::Core& core, GrowingTable table,
-                                                   bool may_convert) {
+std::optional<GrowthPlan> TableGrowth::plan_if_due(const api::Core& core, GrowingTable table) {
   Watch& watch = watch_of(table);
   const uint64_t capacity = core.mapping->capacity(table);
   const uint64_t file_bytes = core.mapping->header().file_bytes;
@@ -155,7 +157,7 @@ std::optional<GrowthPlan> TableGrowth::plan_if_due(const api::Core& core, Growin
   // Callers that still find no room repeat their request.
   if (!watch.failure.empty()) log::forget_urge(core.store, table);
   watch.plan_ns = base::monotonic_ns() + kPlanRestNs;
-  const auto plan = plan_growth(config_, core, table, may_convert);
+  const auto plan = plan_growth(config_, core, table);
   if (!plan) {
     watch.failure = plan.error().detail;
     return std::nullopt;
@@ -202,7 +204,6 @@ arena::Doublings TableGrowth::foresee_doublings(const arena::Mapping& file,
 }
 
 void TableGrowth::note_outcome(const GrowthPlan& plan, const Result<void>& grown) {
-  CASBOOK_ASSERT(config_.memory_bytes_max != 0);
   if (grown || grown.error().code == Code::not_leader) return;
   const Error& failure = grown.error();
   Watch& watch = watch_of(plan.table);

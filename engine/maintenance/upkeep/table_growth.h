@@ -20,12 +20,14 @@ struct GrowthPlan {
   arena::Doublings doublings{};       // of all tables afterwards
   std::optional<NewLimits> resize{};  // if it is set, the book is copied instead
 };
-// `may_convert` says whether all hosts can open format 10. An error's detail names the obstacle.
+// An error's detail names the obstacle.
 Result<GrowthPlan> plan_growth(const Config& config, const api::Core& core,
-                               arena::GrowingTable table, bool may_convert);
+                               arena::GrowingTable table);
 
-// Offers the growth of all tables, or of none if the configuration does not allow it.
-void offer_configured_growth(const Config& config, const commit::Store& store);
+// Returns the limits with which a copy of the book has room for all that its tables hold.
+NewLimits find_present_limits(const api::Core& core);
+
+void offer_all_growth(const commit::Store& store);
 
 // Doubles a table in place. `reserve_on_peers` is called once this host has the memory. If the
 // commit fails, a later look() or a caller repeats it.
@@ -46,7 +48,7 @@ class TableGrowth {
   explicit TableGrowth(const Config& config) : config_(config) {}
 
   // Returns the growth that should be carried out now, if any. It must be called often.
-  std::optional<GrowthPlan> look(const api::Core& core, bool may_convert = true);
+  std::optional<GrowthPlan> look(const api::Core& core);
   // Returns the doublings after `plan`, and after one more of each table that is half full.
   arena::Doublings foresee_doublings(const arena::Mapping& file,
                                      const std::optional<GrowthPlan>& plan) const;
@@ -67,8 +69,7 @@ class TableGrowth {
 
   Watch& watch_of(arena::GrowingTable table) { return watches_[static_cast<uint32_t>(table)]; }
   bool is_due(const api::Core& core, arena::GrowingTable table);
-  std::optional<GrowthPlan> plan_if_due(const api::Core& core, arena::GrowingTable table,
-                                        bool may_convert);
+  std::optional<GrowthPlan> plan_if_due(const api::Core& core, arena::GrowingTable table);
   // An empty text ends the trouble.
   void report(arena::GrowingTable table, const std::string& obstacle);
 

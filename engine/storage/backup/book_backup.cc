@@ -227,8 +227,8 @@ Result<void> BackupWriter::compare_last_record(const Original& original) {
   if (!runs) return runs.error();
   may_reuse_runs_ = *runs == HistoryMatch::same;
   const book::Tables tables(original.book);
-  const bool has_forgotten = book::Age(original.book, tables).peek_forgotten_horizon() != 0;
-  if (has_forgotten) return {};
+  // The backup may be from a time when the book forgot IDs.
+  if (manifest_.head.last.value <= book::PaymentIds(original.book, tables).reuse_horizon()) return {};
   HistoryReader saved(path_, manifest_.head.last, &manifest_.files);
   if (*runs == HistoryMatch::different ||
       lacks_last_payment(original.book, saved, manifest_.head.last))

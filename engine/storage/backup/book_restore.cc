@@ -259,6 +259,12 @@ Result<void> restore_runs(const Start& start, uint64_t spilled, const std::strin
   return trimmed ? sound : trimmed;
 }
 
+Result<void> restore_later_runs(const RestoreSource& from, uint64_t spilled, const std::string& to) {
+  if (auto removed = spill::trim_runs(book::id_runs_path(to), 0); !removed) return removed;
+  const Start& newest = from.starts.front();
+  return newest.position().value < spilled ? Result<void>() : restore_runs(newest, spilled, to);
+}
+
 Result<void> adopt_last_run(const commit::Store& book, const std::string& directory) {
   const auto chain = spill::open_chain(book::id_runs_path(directory));
   if (!chain) return chain.error();
@@ -270,7 +276,7 @@ Result<void> adopt_last_run(const commit::Store& book, const std::string& direct
   auto storage = journal::DirectoryStorage::at(book::id_runs_path(directory));
   const spill::MergeTarget target{storage, "part", base::random_word(), run.range(),
                                   ancestry.incarnation_of({run.range().until})};
-  const auto written = spill::merge_id_runs({&run, 1}, target, {}, [] { return false; });
+  const auto written = spill::merge_id_runs({&run, 1}, target, [] { return false; });
   return written ? Result<void>() : written.error();
 }
 

@@ -155,6 +155,17 @@ Result<void> ensure_archive(const std::string& journal_directory) {
   return (*archive)->sync_directory();
 }
 
+Result<void> drop_missing_beginning(const std::string& journal_directory, Position last) {
+  const auto stored = StoredRecords::open(journal_directory, last);
+  if (!stored) return stored.error();
+  if (!(*stored)->cold_state()) return (*stored)->cold_state();
+  const std::vector<Range> gaps = (*stored)->list_gaps(last.lsn());
+  if (gaps.empty() || gaps.front().first != (*stored)->dropped_lsn() + 1) return {};
+  if (auto made = journal::DirectoryStorage::open(archive_path(journal_directory)); !made)
+    return made.error();
+  return mark_dropped(journal_directory, {gaps.front().last});
+}
+
 Result<void> update_archive(const std::string& journal_directory, const commit::Store& book,
                             Position last, const ArchiveUpdate& update) {
   const auto stored = StoredRecords::open(journal_directory, last, update.cache);

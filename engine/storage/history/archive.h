@@ -13,6 +13,10 @@ Result<void> activate_archive(const std::string& journal_directory);
 // Makes a paused archive, unless there is an archive. A crash may leave it active.
 Result<void> ensure_archive(const std::string& journal_directory);
 
+// Records it as dropped history if the journal lacks the book's first records, so that readers do
+// not wait for them. Errors: those of StoredRecords::open(), also for the cold directory.
+Result<void> drop_missing_beginning(const std::string& journal_directory, Position last);
+
 // Begins the name of a finished file that is not a part of the archive yet.
 constexpr const char* kPendingPrefix = "pending.";
 

@@ -53,7 +53,7 @@ Result<ArchiveHeader> read_any_header(const journal::Storage& storage, const std
                      "expected " + std::to_string(header.file_bytes) + " bytes, but the file has " +
                          std::to_string((*file)->bytes()));
   const arena::FixedHeader& layout = header.layout;
-  if (auto known = arena::check_header(layout, sizeof layout, layout.file_bytes); !known)
+  if (auto known = arena::check_layout(layout); !known)
     return base::error_of(known.error().code, storage.describe() + "/" + name);
   return header;
 }

@@ -40,7 +40,6 @@ std::optional<arena::FixedHeader> plan_layout(const journal::ResizeOrder& order,
   if (!before) return {};
   const CreateOptions options{.accounts = order.accounts,
                               .payments = order.payments,
-                              .window = std::chrono::milliseconds(order.window_ms),
                               .leases = order.leases,
                               .ledgers = order.ledgers,
                               .holds = order.holds};
@@ -96,6 +95,7 @@ bool try_match_layout(const journal::ResizeOrder& order, arena::CreateRequest& r
     const auto shape = journal::shape_of(request);
     return shape && journal::digest_cell_layout(shape->header) == order.layout_digest;
   };
+  request.geometry.former_window_ms = order.former_window_ms;
   if (matches()) return true;
   api::reserve_for_growth(request);
   return matches();

@@ -18,9 +18,8 @@ struct ResizeNote {
   uint32_t number = 0;  // A stopped book can be resized several times at one position.
   Position after{};
   int64_t written_ms = 0;
-  // These two are the book::MigrationTime of the resize.
-  int64_t date_ms = 0;
-  uint64_t horizon = 0;
+  int64_t date_ms = 0;  // These two are as in a ResizeOrder.
+  uint64_t former_horizon = 0;
   arena::FixedHeader layout{};
   uint64_t checksum = 0;
 

@@ -12,15 +12,16 @@
 
 namespace casbook::journal {
 
-// Use a new kind if the meaning of a field or the result of book::migrate_book() changes.
+// Use a new kind if the meaning of a field or the result of book::copy_book() changes.
 constexpr auto kResizeKind = static_cast<log::Kind>(66);
 
 // The notes of the record.
 struct ResizeOrder {
-  uint64_t accounts, payments, leases, ledgers, window_ms;
+  uint64_t accounts, payments, leases, ledgers;
+  uint64_t former_window_ms;   // as in arena::Geometry
   uint64_t sessions, records;  // with 0, each host keeps its own value
-  int64_t date_ms;             // with `horizon`, the book::MigrationTime
-  uint64_t horizon;
+  int64_t date_ms;             // for book::copy_book()
+  uint64_t former_horizon;     // 0 unless there is a former window
   uint64_t layout_digest;  // digest_cell_layout() of the result
   uint64_t holds;          // with 0, it is derived from `payments`
 };

@@ -6,31 +6,16 @@
 
 #include "arena/header.h"
 #include "base/hash.h"
-#include "commit/later_room.h"
 #include "commit/payment_record.h"
+#include "commit/region_room.h"
 
 namespace casbook::journal {
-
-namespace {
-
-// How its payments are held in memory is no part of a book: a journal says the same in whichever
-// format the arena is, and older releases read it.
-arena::FixedHeader as_journaled(arena::FixedHeader header) {
-  if (!header.geometry.grows_in_place) header.format_version = arena::kFormatVersionPrevious;
-  if (header.geometry.id_buckets == 0 && header.geometry.hold_thousands == 0)
-    header.format_version = arena::kFormatVersionOldest;
-  header.geometry.payment_blocks = 0;
-  header.checksum = arena::checksum_of(header);
-  return header;
-}
-
-}  // namespace
 
 Result<BookShape> shape_of(const arena::Mapping& mapping) {
   struct stat status;
   if (stat(mapping.path().c_str(), &status) != 0)
     return arena::os_error(errno, "stat", mapping.path());
-  return BookShape{.header = as_journaled(mapping.header()),
+  return BookShape{.header = mapping.header(),
                    .owner = status.st_uid,
                    .group = status.st_gid,
                    .mode = status.st_mode & 0777};
@@ -39,7 +24,7 @@ Result<BookShape> shape_of(const arena::Mapping& mapping) {
 Result<BookShape> shape_of(const arena::CreateRequest& request) {
   const auto header = arena::lay_out(request, arena::kPageBytes);
   if (!header) return header.error();
-  return BookShape{.header = as_journaled(*header),
+  return BookShape{.header = *header,
                    .owner = request.owner.value_or(geteuid()),
                    .group = request.group.value_or(getegid()),
                    .mode = request.mode.value_or(arena::kModeDefault)};
@@ -62,7 +47,7 @@ uint64_t digest_cell_layout(const arena::FixedHeader& header) {
 
 Result<arena::CreateRequest> request_of(const BookShape& shape, const std::string& directory) {
   const arena::FixedHeader& header = shape.header;
-  if (auto checked = arena::check_header(header, sizeof header, header.file_bytes); !checked)
+  if (auto checked = arena::check_layout(header); !checked)
     return checked.error();
   arena::CreateRequest request;
   request.directory = directory;
@@ -72,7 +57,7 @@ Result<arena::CreateRequest> request_of(const BookShape& shape, const std::strin
   for (uint32_t r = 0; r < arena::kRegionCount; ++r)
     request.region_bytes[r] = header.regions[r].bytes;
   arena::Geometry& geometry = request.geometry;
-  geometry.payment_blocks = commit::payment_blocks_for(geometry);
+  if (geometry.payment_blocks == 0) geometry.payment_blocks = commit::payment_blocks_for(geometry);
   const uint64_t blocks = geometry.blocks + geometry.payment_blocks;
   request.region_bytes[static_cast<uint32_t>(arena::Region::block_states)] =
       blocks * sizeof(base::AtomicU64);
@@ -80,7 +65,7 @@ Result<arena::CreateRequest> request_of(const BookShape& shape, const std::strin
       blocks * geometry.block_bytes;
   for (uint32_t t = 0; t < arena::kListedTableCount; ++t)
     request.cell_tables[t] = header.cell_tables[t];
-  commit::add_later_room(request);
+  commit::add_region_room(request);
   request.owner = shape.owner;
   request.group = shape.group;
   request.mode = shape.mode;

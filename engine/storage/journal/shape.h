@@ -38,7 +38,7 @@ Result<BookShape> shape_of(const arena::Mapping& mapping);
 Result<BookShape> shape_of(const arena::CreateRequest& request);
 // Returns a digest of what has to be equal in two arenas for the records of one to fit the other.
 uint64_t digest_cell_layout(const arena::FixedHeader& header);
-// To build such a book anew. Errors: format_older, format_newer, damaged: this program cannot.
+// To build such a book anew. Errors: format_newer, damaged: this program cannot.
 Result<arena::CreateRequest> request_of(const BookShape& shape, const std::string& directory);
 
 }  // namespace casbook::journal

@@ -66,11 +66,10 @@ void clear_hold_cell(const commit::Store& store, commit::Unit unit) {
 Result<void> move_refunded_sums(const commit::Store& store) {
   const book::Tables tables(store);
   const HoldTable table(store, tables);
-  const uint64_t horizon = book::Age(store, tables).peek_expiry_horizon();
   std::vector<HoldCell> moving;
   table.visit_all([&](const HoldCell& cell) {
     if (cell.state() != book::kRefundsState) return true;
-    if (!table.is_free(cell, horizon)) moving.push_back(cell);
+    if (!table.is_free(cell)) moving.push_back(cell);
     clear_hold_cell(store, tables.hold(cell.index));
     return true;
   });
@@ -78,7 +77,7 @@ Result<void> move_refunded_sums(const commit::Store& store) {
     const book::HoldKey key = book::HoldKey::of(cell);
     HoldCell room;
     const auto at = table.find_room(key, room, [&](const HoldCell& other) {
-      return other.state() == 0 || table.is_free(other, horizon);
+      return other.state() == 0 || table.is_free(other);
     });
     if (!at)
       return base::error_of(Code::book_full,
@@ -100,12 +99,10 @@ Result<void> move_refunded_sums(const commit::Store& store) {
 
 Result<void> renumber_cells(const commit::Store& store, const history::StoredRecords& history) {
   const book::Tables tables(store);
-  if (tables.hold_cells() != 0) {
-    const commit::WordImage floor = commit::peek_word(store, tables.hold(0), book::kRefundFloor);
-    const auto first = find_first_above_floor(floor, history);
-    if (!first) return first.error();
-    commit::put_word(store, tables.hold(0), book::kRefundFloor, *first, floor.version);
-  }
+  const commit::WordImage floor = commit::peek_word(store, tables.hold(0), book::kRefundFloor);
+  const auto first = find_first_above_floor(floor, history);
+  if (!first) return first.error();
+  commit::put_word(store, tables.hold(0), book::kRefundFloor, *first, floor.version);
   for (uint32_t table = 0; table < arena::kCellTableCount; ++table)
     renumber_table(store, static_cast<arena::CellTable>(table));
   return move_refunded_sums(store);

@@ -13,6 +13,8 @@
 #include "history/timeline.h"
 #include "journal/directory_storage.h"
 #include "log/durable.h"
+#include "migration/formats/former_cells.h"
+#include "migration/formats/id_spellings.h"
 #include "spill/record_entries.h"
 #include "spill/run_directory.h"
 
@@ -65,9 +67,8 @@ class IdAuditor {
     for (const auto extents = timeline_.runs(); const history::Range& extent : extents)
       if (auto read = compare(history::intersect(extent, {1, timeline_.end().lsn()})); !read)
         return read.error();
-    expired_ = std::max(expired_, core_.ids.age().peek_horizon());
     for (const auto& [position, problem] : problems_)
-      if (position > expired_) audit_.problems.push_back(describe(problem));
+      if (std::max(position, problem.second_position) > reuse_horizon_) audit_.problems.push_back(describe(problem));
     return audit_;
   }
 
@@ -78,7 +79,7 @@ class IdAuditor {
   };
 
   void add(Executions& to, const SpillEntry& entry) const {
-    if (!entry.is_id() || entry.code() != 0) return;
+    if (!entry.is_id() || entry.code() != 0 || migration::has_former_spelling(entry)) return;
     to.push_back({entry.hash(hash_seed_)});
     std::ranges::copy(entry.words(), to.back().words.begin());
   }
@@ -163,9 +164,9 @@ class IdAuditor {
     Executions block;
     Result<void> done;
     const auto take = [&](log::Record& record, const arena::FixedHeader& layout) {
-      // A shorter window of that time may have dropped any ID up to here.
-      if (layout.geometry.window_ms < core_.mapping->geometry().window_ms)
-        expired_ = std::max(expired_, record.position.value);
+      // The window of that time allowed a second use of any ID.
+      if (migration::has_finite_window(layout.geometry))
+        reuse_horizon_ = std::max(reuse_horizon_, record.position.value);
       done = entries.take(record, layout);
       for (const book::SpillWords& words : entries.entries()) add(block, SpillEntry(words.data()));
       if (done && (record.position.lsn() + 1) % kAuditBlockRecords == 0)
@@ -180,7 +181,7 @@ class IdAuditor {
     uint64_t sum = 0;
     for (const Execution& execution : block) sum += execution.digest();
     for (const Execution& execution : block) {
-      if (execution.position() <= expired_) continue;
+      if (execution.position() <= reuse_horizon_) continue;
       ++audit_.compared;
       if (sum == sums_[execution.block()]) continue;
       Executions known(std::ranges::lower_bound(table_, execution.hash, {}, &Execution::hash),
@@ -193,7 +194,7 @@ class IdAuditor {
     return {};
   }
 
-  // It keeps the newest, because the older ones may turn out to be outside the window.
+  // It keeps the newest, because the older ones may turn out to be from a finite window.
   void report(const Problem& problem) {
     problems_.emplace(problem.first.position(), problem);
     if (problems_.size() > kIdProblemsMax) problems_.erase(problems_.begin());
@@ -223,7 +224,7 @@ class IdAuditor {
   const api::Core& core_;
   const uint64_t hash_seed_ = core_.mapping->geometry().hash_seed;
   const uint64_t placed_ = book::SlotTable(core_.store).head().placed;
-  uint64_t expired_ = core_.ids.age().peek_horizon();  // IDs up to here may have left the window
+  uint64_t reuse_horizon_ = core_.ids.reuse_horizon();
   Executions table_;
   std::vector<book::RunReader> runs_;
   std::unordered_map<uint64_t, uint64_t> sums_;  // of the book's executions, by block

@@ -1,4 +1,4 @@
-// Proves that no payment ID was executed twice within its window, in two steps.
+// Proves that no payment ID was executed twice, in two steps.
 //
 // 1. The table and the runs are read in the order of their hashes. No merge drops a duplicate, so
 //    two executions of one ID meet there.

@@ -4,7 +4,6 @@
 
 #include "base/assert.h"
 #include "base/probe.h"
-#include "book/ids/id_entry.h"
 #include "book/spill/filter_file.h"
 #include "history/index/indexer.h"
 #include "spill/run_writer.h"
@@ -20,12 +19,8 @@ using book::SpillEntry;
 constexpr size_t kIdMergeWidth = 8;
 // Rewriting a smaller run costs no less, because creating and syncing the file takes the time.
 constexpr uint64_t kMergeCostMin = 512;
-// A run spans at most this part of the window, so that expired IDs do not stay long.
-constexpr int64_t kSlicesInWindow = 8;
-// Wrong clocks could make every run a slice of its own.
-constexpr size_t kSlicedRunsMax = book::kIdRunsMax * 3 / 4;
 // Sizes of 64 bits have 22 tiers, so the catalog has room for the merged runs of any book.
-static_assert(kIdMergeWidth == 8 && 22 * (kIdMergeWidth - 1) < kSlicedRunsMax);
+static_assert(kIdMergeWidth == 8 && 22 * (kIdMergeWidth - 1) < book::kIdRunsMax);
 constexpr uint64_t kMergedBetweenChecks = 1 << 16;
 
 // A book that is rebuilt to a position before an incarnation does not know that incarnation yet,
@@ -36,16 +31,11 @@ bool may_merge(const RunHeader& earlier, const RunHeader& later, uint64_t oldest
 }
 
 std::vector<history::MergeCandidate> list_merge_candidates(std::span<const RunHeader> runs,
-                                                           const Expiry& expiry,
                                                            uint64_t oldest_state) {
   std::vector<history::MergeCandidate> candidates(runs.size());
-  int64_t slice = 0;
   for (size_t i = 0; i < runs.size(); ++i) {
-    const int64_t previous_slice = slice;
-    if (runs[i].expirable != 0 && runs.size() <= kSlicedRunsMax)
-      slice = runs[i].newest_ms / (expiry.window_ms / kSlicesInWindow);
     candidates[i] = {.size = std::max(runs[i].entries, kMergeCostMin),
-                     .is_apart = i == 0 || slice != previous_slice ||
+                     .is_apart = i == 0 || 
                                  !may_merge(runs[i - 1], runs[i], oldest_state)};
     if (base::mutated(base::Mutant::uneven_runs_unmerged)) candidates[i].size = runs[i].entries;
   }
@@ -68,31 +58,13 @@ struct IdMergeInput {
   }
 };
 
-// Raises `forgotten_ms` to the date of an ID that may be dropped.
-bool may_drop(const SpillEntry& entry, const Expiry& expiry, int64_t& forgotten_ms) {
-  if (entry.position() > expiry.horizon || entry.kind() == SpillEntry::kRefundSumsKind)
-    return false;
-  if (!entry.is_id()) return true;
-  const int64_t date_ms = book::date_of(entry.form(), expiry.date_ms + kFutureToleranceMs);
-  if (date_ms >= 0 && date_ms >= expiry.date_ms - expiry.window_ms) return false;
-  forgotten_ms = std::max(forgotten_ms, date_ms);
-  return true;
-}
-
 }  // namespace
 
 std::span<const RunHeader> choose_runs_to_merge(std::span<const RunHeader> runs,
-                                                const Expiry& expiry, uint64_t oldest_state) {
+                                                uint64_t oldest_state) {
   const history::MergeChoice choice =
-      history::choose_merge(list_merge_candidates(runs, expiry, oldest_state), kIdMergeWidth);
-  const auto merged = runs.subspan(choice.first, choice.count);
-  const auto expired = std::ranges::find_if(runs, [&](const RunHeader& run) {
-    return run.expirable != 0 && run.summary.range.until <= expiry.horizon;
-  });
-  // The smaller job comes first, because the disk may lack room for the larger one.
-  if (expired == runs.end() || (!merged.empty() && count_entries(merged) < expired->entries))
-    return merged;
-  return {expired, 1};
+      history::choose_merge(list_merge_candidates(runs, oldest_state), kIdMergeWidth);
+  return runs.subspan(choice.first, choice.count);
 }
 
 uint64_t count_entries(std::span<const RunHeader> runs) {
@@ -102,7 +74,7 @@ uint64_t count_entries(std::span<const RunHeader> runs) {
 }
 
 Result<RunHeader> merge_id_runs(std::span<const book::RunReader> inputs, const MergeTarget& target,
-                                const Expiry& expiry, const std::function<bool()>& must_stop) {
+                                const std::function<bool()>& must_stop) {
   CASBOOK_ASSERT(!inputs.empty());
   const uint64_t hash_seed = inputs.front().header().hash_seed;
   const uint64_t after = std::max(inputs.front().range().after, target.within.after);
@@ -121,12 +93,12 @@ Result<RunHeader> merge_id_runs(std::span<const book::RunReader> inputs, const M
   }
   const uint64_t incarnation = target.incarnation.value_or(inputs.back().header().incarnation);
   IdRunWriter writer(target.storage, target.purpose,
-                     {range, hash_seed, incarnation, target.salt, expiry.horizon});
+                     {range, hash_seed, incarnation, target.salt});
   for (uint64_t count = 0; !open.empty(); ++count) {
     if (count % kMergedBetweenChecks == 0 && must_stop()) return Code::wait_cancelled;
     const auto least = std::ranges::min_element(open, {}, &IdMergeInput::hash);
     const SpillEntry entry = least->cursor.entry();
-    if (entry.position() <= range.until && !may_drop(entry, expiry, forgotten_ms))
+    if (entry.position() <= range.until)
       if (auto added = writer.add(entry, least->hash); !added) return added.error();
     if (auto advanced = least->advance(); !advanced) return advanced.error();
     if (least->cursor.is_done()) open.erase(least);

@@ -257,7 +257,7 @@ Result<void> IdStore::verify_run(SpillRange range, const MustStop& must_stop) {
 }
 
 // Verifies the newest run whose entries came with the filter's file. Returns false if none is left.
-Result<bool> IdStore::verify_inherited(const Expiry& expiry, const MustStop& must_stop) {
+Result<bool> IdStore::verify_inherited(const MustStop& must_stop) {
   std::unique_lock lock(changing_);
   const auto newest = std::find_if(sound_.rbegin(), sound_.rend(), [this](const RunHeader& run) {
     return run.summary.range.after < filter_.unverified && run.summary.filtered != 0;
@@ -266,7 +266,7 @@ Result<bool> IdStore::verify_inherited(const Expiry& expiry, const MustStop& mus
   const RunHeader run = *newest;
   lock.unlock();
   const SpillRange range = run.summary.range;
-  const auto verified = verify_run(range, compact_meanwhile({&run, 1}, expiry, must_stop, 0));
+  const auto verified = verify_run(range, compact_meanwhile({&run, 1}, must_stop, 0));
   if (!verified && must_stop()) return verified.error();
   if (!verified) mark_suspect(directory(), range);
   lock.lock();
@@ -323,38 +323,36 @@ Result<void> IdStore::replace_filter(const MustStop& must_stop) {
 }
 
 // Chooses among the runs that follow the position `after`.
-std::vector<RunHeader> IdStore::choose_inputs(const Expiry& expiry, uint64_t after) {
+std::vector<RunHeader> IdStore::choose_inputs(uint64_t after) {
   std::unique_lock lock(changing_);
   std::vector<RunHeader> runs = sound_;
   lock.unlock();
   std::erase_if(runs, [after](const RunHeader& run) { return run.summary.range.after < after; });
-  auto chosen = choose_runs_to_merge(runs, expiry, UINT64_MAX);
+  auto chosen = choose_runs_to_merge(runs, UINT64_MAX);
   // The journal is listed only if it can change the choice.
   if (std::ranges::adjacent_find(chosen, std::not_equal_to(), &RunHeader::incarnation) !=
       chosen.end())
-    chosen = choose_runs_to_merge(runs, expiry, find_oldest_state(journal_directory_));
+    chosen = choose_runs_to_merge(runs, find_oldest_state(journal_directory_));
   return {chosen.begin(), chosen.end()};
 }
 
 // Work on the largest runs can take hours, in which new runs would fill the filter and the catalog.
 // Returns a `must_stop` for work on `busy` that prevents both. Each nested merge is much smaller
 // than the work around it, which bounds the depth. The next compact() reports a failure.
-IdStore::MustStop IdStore::compact_meanwhile(std::span<const RunHeader> busy, const Expiry& expiry,
-                                             const MustStop& must_stop, uint32_t depth) {
+IdStore::MustStop IdStore::compact_meanwhile(std::span<const RunHeader> busy, const MustStop& must_stop, uint32_t depth) {
   CASBOOK_ASSERT(!busy.empty());
   return [=, this, may_grow = true, may_nest = true]() mutable {
     removed_.close_due(base::monotonic_ns());
     if (may_grow && needs_new_filter()) may_grow = static_cast<bool>(replace_filter(must_stop));
-    const std::vector<RunHeader> newer = choose_inputs(expiry, busy.back().summary.range.until);
+    const std::vector<RunHeader> newer = choose_inputs(busy.back().summary.range.until);
     if (may_nest && !newer.empty() &&
         count_entries(newer) < count_entries(busy) / kInterruptedWorkRatio)
-      may_nest = static_cast<bool>(merge(newer, expiry, must_stop, depth + 1));
+      may_nest = static_cast<bool>(merge(newer, must_stop, depth + 1));
     return must_stop();
   };
 }
 
-Result<void> IdStore::merge(std::span<const RunHeader> runs, const Expiry& expiry,
-                            const MustStop& must_stop, uint32_t depth) {
+Result<void> IdStore::merge(std::span<const RunHeader> runs, const MustStop& must_stop, uint32_t depth) {
   uint64_t bytes = 0;
   for (const RunHeader& run : runs) bytes += run.file_bytes();
   if (!history::expect_room_to_merge(directory(), bytes)) {
@@ -378,9 +376,9 @@ Result<void> IdStore::merge(std::span<const RunHeader> runs, const Expiry& expir
       filter_.reaches[salt] = runs.back().summary.range.until;
   };
   note_result();
-  const MustStop pause = compact_meanwhile(runs, expiry, must_stop, depth);
+  const MustStop pause = compact_meanwhile(runs, must_stop, depth);
   const MergeTarget target{**storage, depth == 0 ? "merge" : "merge" + std::to_string(depth), salt};
-  const auto merged = merge_id_runs(inputs, target, expiry, [&] {
+  const auto merged = merge_id_runs(inputs, target, [&] {
     const bool is_cancelled = pause();
     note_result();  // The filter may be a new one.
     return is_cancelled;
@@ -411,14 +409,14 @@ bool IdStore::needs_new_filter() {
          listed_.size() == sound_.size();
 }
 
-Result<bool> IdStore::compact(const Expiry& expiry, const MustStop& must_stop) {
+Result<bool> IdStore::compact(const MustStop& must_stop) {
   const bool needs_filter = needs_new_filter();
   // A lack of memory for the filter must not hold up the rest.
   const auto replaced = needs_filter ? replace_filter(must_stop) : Result<void>();
-  const std::vector<RunHeader> chosen = choose_inputs(expiry, 0);
-  const auto merged = chosen.empty() ? Result<void>() : merge(chosen, expiry, must_stop, 0);
+  const std::vector<RunHeader> chosen = choose_inputs(0);
+  const auto merged = chosen.empty() ? Result<void>() : merge(chosen, must_stop, 0);
   if (merged && !chosen.empty()) return true;
-  if (auto verified = verify_inherited(expiry, must_stop); !verified || *verified) return verified;
+  if (auto verified = verify_inherited(must_stop); !verified || *verified) return verified;
   if (!merged) return merged.error();
   if (!replaced) return replaced.error();
   return needs_filter;

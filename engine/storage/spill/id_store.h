@@ -51,7 +51,7 @@ class IdStore {
   // Replaces a filter that is too full or damaged, merges some runs, or compares a filter that was
   // taken over with one run. Returns whether it did any of these.
   // Precondition: check() has succeeded.
-  Result<bool> compact(const Expiry& expiry, const MustStop& must_stop);
+  Result<bool> compact(const MustStop& must_stop);
   // Returns what no sound run covers, up to `spilled` or the end of the last run.
   std::vector<SpillRange> list_gaps(uint64_t spilled);
   // Frees the room of the runs that were removed a moment ago. Otherwise the next check() does.
@@ -83,14 +83,12 @@ class IdStore {
   Result<Filter> create_filter(uint64_t entries) const;
   Result<void> verify_run(SpillRange range, const MustStop& must_stop);
   Result<void> verify_suspects(const MustStop& must_stop);
-  Result<bool> verify_inherited(const Expiry& expiry, const MustStop& must_stop);
+  Result<bool> verify_inherited(const MustStop& must_stop);
   bool needs_new_filter();
   Result<void> replace_filter(const MustStop& must_stop);
-  std::vector<book::RunHeader> choose_inputs(const Expiry& expiry, uint64_t after);
-  MustStop compact_meanwhile(std::span<const book::RunHeader> busy, const Expiry& expiry,
-                             const MustStop& must_stop, uint32_t depth);
-  Result<void> merge(std::span<const book::RunHeader> runs, const Expiry& expiry,
-                     const MustStop& must_stop, uint32_t depth);
+  std::vector<book::RunHeader> choose_inputs(uint64_t after);
+  MustStop compact_meanwhile(std::span<const book::RunHeader> busy, const MustStop& must_stop, uint32_t depth);
+  Result<void> merge(std::span<const book::RunHeader> runs, const MustStop& must_stop, uint32_t depth);
 
   // These need `changing_`.
   Result<void> publish_locked(const MustStop& must_stop);

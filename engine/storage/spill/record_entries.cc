@@ -8,6 +8,7 @@
 #include "book/accounts/slot_table.h"
 #include "book/ids/id_entry.h"
 #include "history/timeline.h"
+#include "migration/formats/id_spellings.h"
 
 namespace casbook::spill {
 
@@ -49,8 +50,6 @@ bool is_entry_of(const book::SpillEntry& entry, const PaymentId& id) {
   if (!entry.is_id()) return false;
   book::IdForm form{};
   form.take(id.value);
-  if (entry.form().is_same(form)) return true;
-  form.take_older(id.value);
   return entry.form().is_same(form);
 }
 
@@ -77,7 +76,7 @@ Result<void> RecordEntries::take(log::Record& record, const arena::FixedHeader& 
   for (const commit::CellImage& image : holds) {
     const HoldCell cell{HoldCell::kOnDisk, image};
     has_spent_cell |= cell.state() == book::kSpentState;
-    if (scope_ == Scope::ids) continue;
+    if (scope_ == Scope::ids || (scope_ == Scope::ids_and_holds && !cell.is_hold())) continue;
     if (auto taken = take_cell(cell); !taken) return taken;
   }
   // The steps of crossings and moves are noted as payments too, but have no entries of their own.
@@ -118,7 +117,13 @@ void RecordEntries::take_ids(const commit::CellImage& bucket) {
       if (payments_.empty()) continue;
       form.take(payments_.back().id.value);
     }
-    entries_.push_back(book::encode_spilled_id(form, book::answer_of(bucket, i)));
+    const book::SpillWords stored = book::encode_spilled_id(form, book::answer_of(bucket, i));
+    const book::SpillWords words = migration::respell(book::SpillEntry(stored.data()));
+    // The record may have the ID in two spellings.
+    const auto is_same = [&](const book::SpillWords& other) {
+      return migration::is_same_entry(book::SpillEntry(other.data()), book::SpillEntry(words.data()));
+    };
+    if (std::ranges::none_of(entries_, is_same)) entries_.push_back(words);
   }
 }
 

@@ -10,12 +10,12 @@
 
 namespace casbook::spill {
 
-// Returns whether the entry belongs to the ID, also in a form of release 0.1.
+// Returns whether the entry belongs to the ID.
 bool is_entry_of(const book::SpillEntry& entry, const PaymentId& id);
 
 class RecordEntries {
  public:
-  enum class Scope { ids, all };
+  enum class Scope { ids, ids_and_holds, all };
 
   // Precondition: `core` outlives this.
   RecordEntries(const api::Core& core, Scope scope);

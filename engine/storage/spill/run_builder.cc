@@ -116,10 +116,16 @@ Result<void> RunBuilder::write(journal::Storage& storage, const std::string& pur
 Result<void> write_spill(const commit::Store& store, const std::string& directory,
                          const book::NumberRanges& known_numbers,
                          const std::function<bool()>& must_stop) {
-  const book::SpillState state = book::read_spill_state(store, book::Tables(store));
+  const uint64_t begun = book::read_spill_state(store, book::Tables(store)).begun;
+  return write_tables_up_to(store, directory, begun, known_numbers, must_stop);
+}
+
+Result<void> write_tables_up_to(const commit::Store& store, const std::string& directory,
+                                uint64_t until, const book::NumberRanges& known_numbers,
+                                const std::function<bool()>& must_stop) {
   const auto listed = list_runs(directory);
   if (!listed) return listed.error();
-  SpillRange range{state.spilled, state.begun};
+  SpillRange range{book::read_spill_state(store, book::Tables(store)).spilled, until};
   for (const SpillRange& run : *listed) range.after = std::max(range.after, run.until);
   if (range.after >= range.until) return {};
   const auto storage = journal::DirectoryStorage::open(directory);
@@ -131,7 +137,7 @@ Result<void> write_spill(const commit::Store& store, const std::string& director
     return is_cancelled ? Code::wait_cancelled : Result<void>();
   });
   if (!gone_ms) return gone_ms.error();
-  // After the first spill, nothing expires in the table (Age::expiry_horizon()).
+  // What a table lacks before its first spill was lost before a conversion.
   return builder.write(**storage, "spill", range, range.after == 0 ? *gone_ms : -1);
 }
 

@@ -59,7 +59,7 @@ Result<void> UnfinishedRun::take_name(book::SpillRange range) {
 }
 
 IdRunWriter::IdRunWriter(journal::Storage& storage, const std::string& purpose, const NewIdRun& run)
-    : file_(storage, purpose), expired_until_(run.expired_until) {
+    : file_(storage, purpose) {
   CASBOOK_ASSERT(run.range.after < run.range.until);
   header_.hash_seed = run.hash_seed;
   header_.incarnation = run.incarnation;
@@ -72,10 +72,6 @@ bool IdRunWriter::try_summarise(const book::SpillEntry& entry) {
   book::RunSummary& summary = header_.summary;
   ++header_.entries;
   header_.ids += entry.is_id();
-  if (entry.kind() != book::SpillEntry::kRefundSumsKind && entry.position() > expired_until_) {
-    ++header_.expirable;
-    header_.newest_ms = std::max(header_.newest_ms, entry.time_ms());
-  }
   if (entry.is_filtered()) {
     ++summary.filtered;
   } else if (entry.kind() == book::kNumberKind) {
@@ -120,7 +116,7 @@ Result<void> IdRunWriter::add(const book::SpillEntry& entry, uint64_t hash) {
 Result<book::RunHeader> IdRunWriter::finish(const book::NumberRanges& numbers,
                                             int64_t forgotten_ms) {
   if (auto flushed = flush(); !flushed) return flushed.error();
-  // Spans whose numbers have all expired are left out.
+  // Spans that have none of its numbers are left out.
   const book::NumberSpan hull = header_.summary.numbers;
   for (const book::NumberSpan& span : numbers.spans())
     if (span.last() >= hull.first() && span.first() <= hull.last()) header_.numbers.add(span);

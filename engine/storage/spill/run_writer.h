@@ -36,7 +36,6 @@ struct NewIdRun {
   uint64_t hash_seed = 0;
   uint64_t incarnation = 0;
   uint64_t salt = base::random_word();
-  uint64_t expired_until = 0;  // entries up to this position do not count as expirable
 };
 
 class IdRunWriter {
@@ -54,7 +53,6 @@ class IdRunWriter {
   Result<void> flush();
 
   UnfinishedRun file_;
-  const uint64_t expired_until_;
   book::RunHeader header_;
   std::vector<book::RunPage> pages_;
   uint64_t last_hash_ = 0;

@@ -36,7 +36,7 @@ Result<uint64_t> copy_entries(const std::string& from, const std::string& to, Sp
   const auto storage = journal::DirectoryStorage::open(to);
   if (!storage) return storage.error();
   const MergeTarget target{**storage, "spare", base::random_word(), {range.after, reach}};
-  if (auto merged = merge_id_runs(inputs, target, {}, must_stop); !merged) return merged.error();
+  if (auto merged = merge_id_runs(inputs, target, must_stop); !merged) return merged.error();
   return reach;
 }
 

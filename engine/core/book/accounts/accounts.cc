@@ -4,11 +4,9 @@
 #include <cstring>
 
 #include "base/hash.h"
-#include "base/older_ids.h"
 #include "base/quote.h"
 #include "book/accounts/account_cells.h"
 #include "book/accounts/slot_check.h"
-#include "book/ids/long_ids.h"
 #include "commit/table_parts.h"
 #include "log/growth.h"
 
@@ -47,11 +45,6 @@ AccountLimits limits_of(uint64_t traits, const CellImage& profile) {
   return limits;
 }
 
-uint64_t pack_id_info(const ExternalId& id, uint32_t code) {
-  return 1 | static_cast<uint64_t>(id.kind()) << 8 | uint64_t{id.size()} << 16 |
-         uint64_t{code} << 32;
-}
-
 static_assert(kAccountIdWords * sizeof(uint64_t) == kAccountIdBytesMax);
 
 uint8_t count_id_bytes(const CellImage& profile) { return profile.value[kIdInfo] >> 16 & 0xff; }
@@ -79,17 +72,6 @@ bool is_same_account(const ExternalId& a, const ExternalId& b) {
 bool is_digest(std::string_view text) {
   return text.size() == kIdBytesMax && text.starts_with("long:") &&
          text.find_first_not_of("abcdefghijklmnopqrstuvwxyz234567", 5) == text.npos;
-}
-
-// Under which text the directory has an account that is opened with this id: as release 0.1 would,
-// whose processes may be attached. But a form of mixed case is found by no other, so it has the one
-// that all share.
-ExternalId directory_text(const ExternalId& id) {
-  if (id.has_digest()) return id;
-  const ExternalId canonical = id.canonical();
-  for (const ExternalId& text : base::OlderIds(canonical))
-    if (base::is_same_text(text, id)) return id;
-  return canonical;
 }
 
 Result<void> check_limits(const AccountLimits& limits) {
@@ -124,6 +106,11 @@ Result<uint64_t> admit_new(const SlotCheck& slots, const AccountId& id) {
 
 }  // namespace
 
+uint64_t pack_id_info(const ExternalId& id, uint32_t code) {
+  return 1 | static_cast<uint64_t>(id.kind()) << 8 | uint64_t{id.size()} << 16 |
+         uint64_t{code} << 32;
+}
+
 AccountInfo decode_account(uint64_t traits, const CellImage& profile) {
   AccountInfo info;
   info.id = {id_of(profile)};
@@ -147,12 +134,6 @@ LedgerInfo decode_ledger(uint32_t index, const CellImage& cell) {
 Error failure_of(const commit::Store& store, Outcome outcome) {
   const Code code = outcome == Outcome::sealed ? store.closed_code() : Code::backpressure;
   return {code, false, 0, 0, {}};
-}
-
-Error needs_upgrade(const char* what, uint32_t format) {
-  return {.code = Code::format_older,
-          .detail = std::string(what) + " need a book of format " + std::to_string(format) +
-                    ": run casbook upgrade"};
 }
 
 Accounts::Accounts(const commit::Store& store, const Tables& tables)
@@ -213,7 +194,7 @@ Result<LedgerInfo> Accounts::open_ledger(log::LogWriter& writer, std::string_vie
   // Progress: a conflict means that another ledger or account was opened.
   for (;;) {
     CellImage book;
-    commit::read_cell(store_, writer.executor(), tables_.book(), kOlderForms + 1, book);
+    commit::read_cell(store_, writer.executor(), tables_.book(), kLedgersOpened + 1, book);
     if (auto found = find_ledger(name)) {
       if (found->scale == scale) return found;
       return Error{Code::ledger_exists, false, 0, 0,
@@ -231,8 +212,6 @@ Result<LedgerInfo> Accounts::open_ledger(log::LogWriter& writer, std::string_vie
     WriteSet set;
     set.describe(Kind::open_ledger, now_ms);
     set.set(tables_.book(), kLedgersOpened, book.version, index + 1, index);
-    if (index == 0)  // no payment was made before
-      set.set(tables_.book(), kOlderForms, book.version, kNoneOlder, book.value[kOlderForms]);
     set.set(tables_.ledger(index), kLedgerInfo, cell.version, pack_ledger(scale, name.size()), 0);
     set.set(tables_.ledger(index), kLedgerName, cell.version, words[0], 0);
     set.set(tables_.ledger(index), kLedgerName + 1, cell.version, words[1], 0);
@@ -274,53 +253,26 @@ uint32_t Accounts::hash_identity(uint64_t index) const {
   return std::max(static_cast<uint32_t>(hash), 1U);
 }
 
-uint64_t Accounts::hash_of(const ExternalId& text) const {
-  const uint64_t seed = store_.mapping().geometry().hash_seed;
-  return base::hash_bytes(text.words().data(), sizeof(text.words()),
-                          seed + static_cast<uint64_t>(text.kind()));
-}
-
-// A new account is looked for in each form and each part, and all those cache misses can overlap.
-void Accounts::prefetch_buckets(const ExternalId& text) const {
-  const uint64_t hash = hash_of(text);
-  const uint64_t count = store_.mapping().first_cells(arena::CellTable::directory).count;
-  const uint32_t newest = store_.mapping().count_doublings(GrowingTable::accounts);
-  for (uint32_t part = 0; part <= newest; ++part) {
-    const auto [first, buckets] = commit::find_part(count, part);
-    const Unit home = tables_.directory(first + base::reduce(hash, buckets));
-    const auto* const bytes = reinterpret_cast<const std::byte*>(&store_.cell(home));
-    for (uint64_t line = 0; line < commit::units_of(2 * kDirectoryEntries); ++line)
-      base::prefetch(bytes + line * commit::kUnitBytes);
-  }
-}
-
-uint64_t Accounts::index_of(const AccountId& id, commit::Executor* executor) const {
-  // Most often it is there as it was sent, and the other forms are not made.
-  const ExternalId sent = base::OlderIds::sent(id.value);
-  if (const Place place = locate(sent, executor); place.index != UINT64_MAX) return place.index;
-  const base::OlderIds forms(id.value);
-  for (const ExternalId& text : forms) prefetch_buckets(text);
-  for (const ExternalId& text : forms) {
-    if (base::is_same_text(text, sent) || sent.has_digest()) continue;
-    if (const Place place = locate(text, executor); place.index != UINT64_MAX) return place.index;
-  }
-  return UINT64_MAX;
+uint64_t Accounts::hash_of(const ExternalId& id) const {
+  const ExternalId canonical = id.canonical();
+  return base::hash_bytes(canonical.words().data(), sizeof(canonical.words()),
+                          store_.mapping().geometry().hash_seed + static_cast<uint64_t>(canonical.kind()));
 }
 
 // New entries go to the newest part of the directory. All openings write the book's cell, so two of
 // them conflict even if they choose different parts.
-Accounts::Place Accounts::locate(const ExternalId& text, commit::Executor* executor) const {
+Accounts::Place Accounts::locate(const ExternalId& id, commit::Executor* executor) const {
+  const uint64_t hash = hash_of(id);
   const uint32_t newest = store_.mapping().count_doublings(GrowingTable::accounts);
-  Place place = locate_in_part(text, newest, executor);
+  Place place = locate_in_part(id, hash, newest, executor);
   for (uint32_t part = newest; part-- > 0 && place.index == UINT64_MAX;)
-    place.index = locate_in_part(text, part, executor).index;
+    place.index = locate_in_part(id, hash, part, executor).index;
   return place;
 }
 
-Accounts::Place Accounts::locate_in_part(const ExternalId& text, uint32_t part,
+Accounts::Place Accounts::locate_in_part(const ExternalId& id, uint64_t hash, uint32_t part,
                                          commit::Executor* executor) const {
   Place place;
-  const uint64_t hash = hash_of(text);
   const auto [first, buckets] =
       commit::find_part(store_.mapping().first_cells(arena::CellTable::directory).count, part);
   const uint64_t home = base::reduce(hash, buckets);
@@ -335,8 +287,7 @@ Accounts::Place Accounts::locate_in_part(const ExternalId& text, uint32_t part,
         place.entry = i;
         return place;
       }
-      // Under the canonical text stands an account that was opened with another form.
-      if (place.image.value[2 * i] == hash && is_same_account(id_at(account_1 - 1), text)) {
+      if (place.image.value[2 * i] == hash && is_same_account(id_at(account_1 - 1), id)) {
         place.index = account_1 - 1;
         return place;
       }
@@ -346,7 +297,7 @@ Accounts::Place Accounts::locate_in_part(const ExternalId& text, uint32_t part,
 }
 
 Result<Account> Accounts::find(const AccountId& id) const {
-  const uint64_t index = index_of(id, nullptr);
+  const uint64_t index = locate(id.value, nullptr).index;
   if (index == UINT64_MAX)
     return Error{Code::account_missing, false, 0, 0, "account " + base::quoted(id.value.text())};
   const uint64_t traits = commit::peek_word(store_, tables_.account(index), kTraits).value;
@@ -402,27 +353,21 @@ Result<Account> Accounts::open(log::LogWriter& writer, const AccountId& id,
   if (auto ok = check_limits(options.limits); !ok) return ok.error();
   auto ledger = find_ledger(options.ledger);
   if (!ledger) return ledger.error();
-  const ExternalId text = directory_text(id.value);
   // Progress: a conflict means that another account was opened.
   for (;;) {
-    // First: an account that is opened meanwhile, with another form of the id, changes this cell.
+    // First: an account that is opened meanwhile changes this cell.
     CellImage book;
     commit::read_cell(store_, writer.executor(), tables_.book(), 3, book);
     SlotCheck slots(store_, tables_);
     if (cluster_traits == 0) slots.begin();
     const auto named = slots.is_member() ? admit_new(slots, id) : cluster_traits;
     if (!named) return named.error();
-    const uint64_t found = index_of(id, &writer.executor());
-    if (found != UINT64_MAX) return confirm_same(found, options, ledger->index);
+    const uint32_t doublings = store_.mapping().count_doublings(GrowingTable::accounts);
+    const Place place = locate(id.value, &writer.executor());
+    if (place.index != UINT64_MAX) return confirm_same(place.index, options, ledger->index);
     if (cluster_traits == 0 && is_digest(id.value.text()))
       return bad_argument("account ID: the digest of a long ID is reserved");
-    if (id.value.has_digest())
-      if (auto ok = admit_long_ids(writer, tables_, kLongAccountIds); !ok) return ok.error();
-    const uint32_t doublings = store_.mapping().count_doublings(GrowingTable::accounts);
-    const Place place = locate(text, &writer.executor());
     const uint64_t index = book.value[kAccountsOpened];
-    // Another session may have just opened it.
-    if (place.index != UINT64_MAX) return confirm_same(place.index, options, ledger->index);
     if (index >= tables_.account_count() || !place.has_room)
       return log::refuse_for_room(writer, GrowingTable::accounts, doublings,
                    "the table of accounts is full: enlarge it with casbook resize --accounts");
@@ -432,7 +377,7 @@ Result<Account> Accounts::open(log::LogWriter& writer, const AccountId& id,
     WriteSet set;
     set.describe(Kind::open_account, now_ms);
     set.set(tables_.book(), kAccountsOpened, book.version, index + 1, index);
-    set.set(place.bucket, 2 * place.entry, place.image.version, hash_of(text), 0);
+    set.set(place.bucket, 2 * place.entry, place.image.version, hash_of(id.value), 0);
     set.set(place.bucket, 2 * place.entry + 1, place.image.version, index + 1, 0);
     set.set(tables_.account(index), kTraits, hot.version,
             traits_of(ledger->index, options.limits, false) | *named, 0);
@@ -462,8 +407,6 @@ Result<void> Accounts::change(log::LogWriter& writer, Account account, const Acc
   if (auto ok = check_limits(change.limits.value_or(AccountLimits{})); !ok) return ok.error();
   const Frozen frozen = change.frozen.value_or(Frozen::no);
   if (frozen > Frozen::both) return bad_argument("frozen: expected no, debits, credits or both");
-  // Processes of release 0.1 may be attached to it, and would pay on.
-  if (frozen != Frozen::no && !store_.has_later_room()) return needs_upgrade("frozen accounts");
   if (account.index >= tables_.account_count()) return Code::account_missing;
   // Progress: a conflict means that a payment on this account committed.
   for (uint32_t tries = 0;; ++tries) {

@@ -30,6 +30,8 @@ class Accounts {
   // Returns a hash of the account's ID and of its ledger's name and scale, which is the same in
   // every book. It is 0 only if the account is not opened.
   uint32_t hash_identity(uint64_t index) const;
+  // Returns the hash under which the directory has an id. All its spellings have the same.
+  uint64_t hash_of(const ExternalId& id) const;
 
   // Opening twice with the same properties answers the same; with others ledger_exists,
   // account_exists. Also: bad_argument, book_full, ledger_missing, book_closed, backpressure.
@@ -50,14 +52,10 @@ class Accounts {
 
  private:
   struct Place;
-  // Finds the account that has the id in any of its forms; of several that release 0.1 opened, the
-  // one whose text was sent. UINT64_MAX: none.
-  uint64_t index_of(const AccountId& id, commit::Executor* executor) const;
-  // Finds `text` as it is in the directory, or where it goes.
-  Place locate(const ExternalId& text, commit::Executor* executor) const;
-  Place locate_in_part(const ExternalId& text, uint32_t part, commit::Executor* executor) const;
-  void prefetch_buckets(const ExternalId& text) const;
-  uint64_t hash_of(const ExternalId& text) const;
+  // Finds the account that has the id in any spelling, or where it goes.
+  Place locate(const ExternalId& id, commit::Executor* executor) const;
+  Place locate_in_part(const ExternalId& id, uint64_t hash, uint32_t part,
+                       commit::Executor* executor) const;
   void read(Unit unit, uint32_t words, commit::Executor* executor, commit::CellImage& image) const;
   Result<Account> confirm_same(uint64_t index, const AccountOptions& options,
                                uint32_t ledger) const;
@@ -66,9 +64,9 @@ class Accounts {
   const Tables& tables_;
 };
 
+// Returns the word kIdInfo of a profile.
+uint64_t pack_id_info(const ExternalId& id, uint32_t code);
 // How an uncommitted attempt ended, as the caller is told; conflict never gets here.
 Error failure_of(const commit::Store& store, commit::Outcome outcome);
-// Returns format_older for what a book of format 7 does not have.
-Error needs_upgrade(const char* what, uint32_t format = arena::kFormatVersionPrevious);
 
 }  // namespace casbook::book

@@ -149,11 +149,7 @@ Result<HoldCell> HoldTable::recall(const HoldKey& key, HoldCell& home,
       });
   if (!search) return search.error();
   if (search->entry.empty()) return in_table;
-  const HoldCell cell = cell_of(SpillEntry(search->entry.data()));
-  // A later hold with this ID may have been forgotten without reaching the disk.
-  const bool has_expired =
-      cell.is_hold() && cell.last_change() <= Age(store_, tables_).peek_horizon();
-  return has_expired ? in_table : cell;
+  return cell_of(SpillEntry(search->entry.data()));
 }
 
 Result<HoldCell> HoldTable::recall(const HoldKey& key, const Filter& accepts) const {
@@ -185,7 +181,7 @@ bool HoldTable::has_crossing(const PaymentId& id, PayerSlot slot) const {
   return hold.is_internal() && (!slot || slot_of_hold(hold) == slot);
 }
 
-bool HoldTable::is_free(const HoldCell& cell, uint64_t horizon) const {
+bool HoldTable::is_free(const HoldCell& cell, uint64_t ended_until) const {
   if (cell.is_spillable() &&
       cell.last_change() <= find_spilled_word(store_, tables_).load_relaxed())
     return true;
@@ -197,10 +193,10 @@ bool HoldTable::is_free(const HoldCell& cell, uint64_t horizon) const {
   if (cell.state() >= kIdTextState && cell.state() < kFileBlockState) {
     // A commit that places the hold again also writes this cell, which was read before the hold.
     const HoldKey key{HoldKey::of(cell).words, static_cast<uint64_t>(ExternalId::Kind::text)};
-    return find(key, [&](const HoldCell& hold) { return !is_free(hold, horizon); }).index == 0;
+    return find(key, [&](const HoldCell& hold) { return !is_free(hold, ended_until); }).index == 0;
   }
   if (cell.state() > kRefundsState) return cell.state() == kSpentState;
-  return !cell.is_open() && cell.image.word_version[kHoldInfo] <= horizon;
+  return !cell.is_open() && cell.image.word_version[kHoldInfo] <= ended_until;
 }
 
 void HoldTable::visit_all(const Visit& visit) const {
@@ -286,18 +282,17 @@ HoldInfo HoldTable::describe(const HoldCell& cell, int64_t age_ms) const {
   return info;
 }
 
-Result<void> carry_holds(const commit::Store& from, const commit::Store& to, uint64_t horizon) {
+Result<void> carry_holds(const commit::Store& from, const commit::Store& to, uint64_t ended_until) {
   const Tables old_tables(from), tables(to);
   commit::Executor executor(from);
   const HoldTable old(from, old_tables, &executor), table(to, tables);
-  if (old.count() == 0) return {};
   HoldCell head = old.read(0);
   head.image.value[kDoublings] = 0;
   commit::put_cell(to, tables.hold(0), head.image);
   std::vector<uint32_t> moved;
   bool fits = true;
   old.visit_all([&](HoldCell cell) {
-    if (old.is_free(cell, horizon)) return true;
+    if (old.is_free(cell, ended_until)) return true;
     const HoldKey key = HoldKey::of(cell);
     HoldCell place;
     const auto at =

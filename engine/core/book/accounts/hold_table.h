@@ -42,12 +42,10 @@ enum HoldWord : uint32_t {
   kTickBoot = 2,     // this one and the next two: see age.h
   kTickOrigin = 3,
   kDurableAge = 4,
-  kHasLongIds = 5,  // see long_ids.h
-  kSpillBegun = 6,  // this one and the next two: see spill_state.h
+  kScopesBegun = 5,  // see has_scoped_id()
+  kSpillBegun = 6,  // this one and the next: see spill_state.h
   kSpilled = 7,
-  kFirstSpill = 8,
-  kTickWindow = 9,  // this one and the next: see age.h
-  kLengthened = 10,
+  kReuseHorizon = 10,  // see PaymentIds::reuse_horizon(); words 8 and 9 belong to migration/
   kDoublings = arena::kDoublingsWord,
 };
 // These extend HoldState. The keys of the first three have two words. sharding/crossing/
@@ -204,14 +202,15 @@ class HoldTable {
   Result<HoldCell> recall_hold(const PaymentId& id, PayerSlot slot) const;
   // Looks in the slots of the capture's debits, in their order.
   Result<HoldCell> recall_captured(const PaymentId& id, const Payment& capture) const;
-  // Returns whether a payment across groups is under way with this id. That may outlast the window.
+  // Returns whether a payment across groups is under way with this id.
   bool has_crossing(const PaymentId& id, PayerSlot slot) const;
   // Returns the hold that has the order of such a payment. At most one with an ID has an order.
   HoldCell find_crossing(const PaymentId& id) const {
     return find(HoldKey::of_hold(id), &HoldCell::is_crossing);
   }
-  // Returns whether another key may reuse the cell. Positions up to `horizon` have left the window.
-  bool is_free(const HoldCell& cell, uint64_t horizon) const;
+  // Returns whether another key may reuse the cell. A copy of the book may also give up the holds
+  // that have ended up to the position `ended_until`.
+  bool is_free(const HoldCell& cell, uint64_t ended_until = 0) const;
   uint64_t refund_floor() const { return read(0).image.value[kRefundFloor]; }
 
   // A visit ends when this returns false. visit_all() visits every cell that was ever used.
@@ -236,6 +235,6 @@ class HoldTable {
 
 // Copies all cells that are still needed to `to`, whose profiles must be copied already. Fails with
 // bad_argument if they do not fit.
-Result<void> carry_holds(const commit::Store& from, const commit::Store& to, uint64_t horizon);
+Result<void> carry_holds(const commit::Store& from, const commit::Store& to, uint64_t ended_until);
 
 }  // namespace casbook::book

@@ -32,7 +32,7 @@ void add_ledgers(const commit::Store& store, const Tables& tables, PaymentInfo& 
 // Returns 0 if the book has no account with that index.
 uint64_t peek_traits(const commit::Store& store, const Tables& tables, uint32_t account);
 
-// payment_missing: not in the window.
+// payment_missing: the ID is unused.
 // In a sharded book, it fails with refuse_shared_id() if it needs `slot` to choose.
 Result<PaymentInfo> look_up(const commit::Store& store, const Tables& tables, const PaymentIds& ids,
                             const PaymentId& id, PayerSlot slot = {});

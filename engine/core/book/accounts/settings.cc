@@ -143,7 +143,6 @@ Result<Settings> read_settings(const commit::Store& store) {
 Result<Position> change_settings(log::LogWriter& writer, std::span<const SettingChange> changes,
                                  std::optional<Position> expected, uint32_t uid) {
   const commit::Store& store = writer.store();
-  if (count_setting_cells(store) == 0) return needs_upgrade("settings");
   // Progress: a conflict means that another change of settings committed, or the table is damaged.
   for (uint32_t idle = 0; idle < kIdleRoundsMax;) {
     auto table = read_setting_table(store);

@@ -5,7 +5,6 @@
 #include "base/error.h"
 #include "base/hash.h"
 #include "base/quote.h"
-#include "book/ids/long_ids.h"
 #include "book/remote_handle.h"
 
 casbook::Account casbook::remote_account(const AccountId& id) {
@@ -117,12 +116,8 @@ Result<void> SlotCheck::check_comparable(const Payment& payment, const IdAnswer&
   return {};
 }
 
-bool SlotCheck::has_scopes() const {
-  return is_placed() && is_feature_enabled(store_, tables_, kSlotScopes);
-}
-
 PayerSlot SlotCheck::find_payer_slot(const Payment& payment, PayerSlot named) const {
-  if (!has_scopes()) return std::nullopt;
+  if (!is_placed()) return std::nullopt;
   const auto postings = postings_of(payment);
   const auto debit = std::ranges::find(postings, Side::debit, &Posting::side);
   const uint64_t name = debit == postings.end() ? 0 : read_name(store_, tables_, debit->account);

@@ -71,16 +71,15 @@ class SlotCheck {
   // Fails with account_missing if a handle of the payment identifies no account. The payment that
   // was `found` under its id may then be the same one, so payment_conflict could be false.
   Result<void> check_comparable(const Payment& payment, const IdAnswer& found) const;
-  // Returns the slot of the first debit, or else `named`. Returns nothing unless the book has
-  // admitted kSlotScopes. An ID then belongs to the whole book.
+  // Returns the slot of the first debit, or else `named`. Returns nothing unless the book is
+  // sharded. An ID then belongs to the whole book.
   PayerSlot find_payer_slot(const Payment& payment, PayerSlot named = {}) const;
-  bool has_scopes() const;
   // Returns the entries with which a payment of that slot competes for its ID.
   IdScope scope_of(PayerSlot slot) const {
-    return slot && has_scopes() ? IdScope{*slot, head_.placed, IdScope::kOwn | IdScope::kOlder}
+    return slot && is_placed() ? IdScope{*slot, head_.placed, IdScope::kOwn | IdScope::kOlder}
                                 : kAnyId;
   }
-  // Marks a new ID as too old if a former owner of the slot may have evicted it.
+  // Marks a new ID as too old if a former owner of the slot may have lost it before its conversion.
   void judge_date(const PaymentIds::Key& key, IdPlan& plan) const;
   // Returns the answer that belongs to a payment whose id was `found`. Its content is `plain` if it
   // is the same payment.

@@ -146,32 +146,6 @@ void check_conservation(const BookSnapshot& book, const Accounts& accounts,
   }
 }
 
-// Accounts that release 0.1 opened under several forms of one id.
-void note_shared_ids(uint64_t count, const Accounts& accounts, std::vector<std::string>& notes) {
-  struct Line {
-    uint64_t hash;
-    uint64_t account;
-  };
-  std::vector<Line> lines(count);
-  for (uint64_t i = 0; i < count; ++i) {
-    const ExternalId id = accounts.id_at(i).canonical();
-    lines[i] = {
-        base::hash_bytes(id.words().data(), sizeof(id.words()), static_cast<uint64_t>(id.kind())),
-        i};
-  }
-  std::sort(lines.begin(), lines.end(), [](const Line& a, const Line& b) {
-    return a.hash != b.hash ? a.hash < b.hash : a.account < b.account;
-  });
-  for (size_t i = 1; i < lines.size() && notes.size() < kProblemsMax; ++i) {
-    if (lines[i - 1].hash != lines[i].hash) continue;
-    const ExternalId one = accounts.id_at(lines[i - 1].account);
-    const ExternalId other = accounts.id_at(lines[i].account);
-    if (one.kind() != ExternalId::Kind::none && one == other)
-      notes.push_back("accounts " + base::quoted(one.text()) + " and " +
-                      base::quoted(other.text()) + " have the same ID in two different forms");
-  }
-}
-
 }  // namespace
 
 Result<AuditReport> audit(const commit::Store& store, const Tables& tables,
@@ -189,7 +163,6 @@ Result<AuditReport> audit(const commit::Store& store, const Tables& tables,
   const auto held = audit_holds(store, tables, accounts, *book, report);
   if (!held && held.error().code != Code::damaged) return held.error();
   check_conservation(*book, accounts, report.problems);
-  note_shared_ids(accounts.accounts_opened(), accounts, report.notes);
   if (!follow_newest(store, report)) return Code::overrun;
   report.ok = report.problems.empty();
   return report;

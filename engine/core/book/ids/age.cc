@@ -1,18 +1,13 @@
 #include "book/ids/age.h"
 
 #include <algorithm>
-#include <array>
 #include <cstdlib>
-#include <numeric>
 #include <optional>
-#include <utility>
 
 #include "arena/boot_stamp.h"
 #include "base/clock.h"
 #include "base/hash.h"
-#include "base/window.h"
 #include "book/accounts/hold_table.h"
-#include "book/spill/spill_state.h"
 #include "log/durable.h"
 
 namespace casbook::book {
@@ -21,11 +16,6 @@ using commit::CellImage;
 
 namespace {
 
-constexpr uint32_t kMarkCount = kAgeWordsEnd - kMarks;
-// Seven marks span the six intervals of a window, and the eighth is free for reuse.
-constexpr int64_t kMarksPerWindow = kMarkCount - 2;
-constexpr int64_t kTickMsMax = 60'000;
-static_assert(kDateToleranceMs == 2 * kTickMsMax);
 // Two ways to count the same time differ by less than this.
 constexpr int64_t kClockNoiseMs = 50;
 constexpr int64_t kYearMs = 366ll * 24 * 3600 * 1000;
@@ -39,22 +29,6 @@ bool is_near(int64_t offset_ms, uint64_t date) {
   return std::abs(offset_ms - offset_of(date)) <= kDateToleranceMs;
 }
 bool was_synchronised(const CellImage& book) { return book.value[kDate] & 1; }
-
-uint32_t newest_mark(const CellImage& book) {
-  const uint64_t* const versions = book.word_version;
-  return static_cast<uint32_t>(std::max_element(versions + kMarks, versions + kAgeWordsEnd) -
-                               versions);
-}
-
-// Returns the position of the newest mark that is older than the window.
-uint64_t horizon_of(const CellImage& book, int64_t age_ms, int64_t window_ms) {
-  uint64_t horizon = 0;
-  if (window_ms == kWindowForever.count()) return horizon;
-  for (uint32_t i = kMarks; i < kAgeWordsEnd; ++i)
-    if (age_ms - static_cast<int64_t>(book.value[i]) > window_ms)
-      horizon = std::max(horizon, book.word_version[i]);
-  return horizon;
-}
 
 // Distinguishes boots. A book's file on a disk can be used after a reboot or on another host, where
 // the stored time of the boot clock has no meaning.
@@ -79,10 +53,7 @@ std::optional<int64_t> passed_since(const base::AtomicPair& seen, uint64_t tick)
 }  // namespace
 
 Age::Age(const commit::Store& store, const Tables& tables)
-    : store_(store),
-      tables_(tables),
-      window_ms_(static_cast<int64_t>(store.mapping().geometry().window_ms)),
-      tick_ms_(std::clamp<int64_t>(window_ms_ / 64, 1, kTickMsMax)) {
+    : store_(store), tables_(tables) {
   (void)this_boot();  // Reads the boot ID now, so that no payment has to.
 }
 
@@ -99,39 +70,13 @@ void Age::note_seen(uint64_t tick, int64_t at_ns) const {
   if (before.lo <= tick) (void)seen.cas16_acq_rel(before, {tick, make_seen(at_ns)});
 }
 
-void Age::look(const CellImage& book, int64_t age_ms, int64_t date_ms) {
-  date_ms_ = book.word_version[kDate] == 0 ? date_ms : age_ms + offset_of(book.value[kDate]);
-  horizon_ = std::max(horizon_, horizon_of(book, age_ms, window_ms_));
-  expiry_horizon_ = limit_expiry(horizon_);
-  former_ = {};
-  if (horizon_ != 0 || book.value[kFormerHorizon] == 0) return;
-  former_ = {UINT64_MAX, static_cast<int64_t>(book.value[kFormerHorizon])};
-  for (uint32_t i = kMarks; i < kAgeWordsEnd; ++i)
-    if (book.word_version[i] != 0)
-      former_.first_tick = std::min(former_.first_tick, book.word_version[i]);
-}
-
-// Returns the horizon that another window would have now, or 0 unless that window is shorter.
-uint64_t Age::horizon_of_shorter(uint64_t window_ms) const {
-  if (window_ms == 0 || std::cmp_greater_equal(window_ms, window_ms_)) return 0;
-  CellImage book;
-  const int64_t age_ms = peek(book);
-  return horizon_of(book, age_ms, static_cast<int64_t>(window_ms));
-}
-
-// The horizon was read before. If no spill has begun by now, the first one will go beyond it.
-uint64_t Age::limit_expiry(uint64_t horizon) const {
-  const uint64_t first_spill = horizon == 0 ? 0 : read_spill_state(store_, tables_).first;
-  return first_spill == 0 ? horizon : std::min(horizon, first_spill);
-}
-
 void Age::tick(log::LogWriter& writer, HostClock clock) {
   looked_ms_ = clock.date_ms;
   CellImage book;
   commit::read_cell(store_, writer.executor(), tables_.book(), kAgeWordsEnd, book);
   const int64_t age_ms = age_of(book) + passed_ms(book.word_version[kAge]);
-  look(book, age_ms, clock.date_ms);
-  const bool is_due = book.word_version[kAge] == 0 || age_ms - age_of(book) >= tick_ms_;
+  date_ms_ = book.word_version[kDate] == 0 ? clock.date_ms : age_ms + offset_of(book.value[kDate]);
+  const bool is_due = book.word_version[kAge] == 0 || age_ms - age_of(book) >= kTickMs;
   const bool is_news =
       clock.is_synchronised &&
       (!was_synchronised(book) || !is_near(clock.date_ms - age_ms, book.value[kDate]));
@@ -152,14 +97,12 @@ void Age::resume(log::LogWriter& writer, HostClock clock) {
   if (clock.is_synchronised && was_synchronised(book))
     age_ms = std::max(age_ms, clock.date_ms - offset_of(book.value[kDate]));
   const std::optional<int64_t> by_origin = age_by_origin(book);
-  if (by_origin && *by_origin > age_ms + kClockNoiseMs)
-    commit_tick(writer, book, *by_origin, clock, Cause::resume_by_origin);
-  else
-    commit_tick(writer, book, age_ms, clock, Cause::resume);
+  if (by_origin && *by_origin > age_ms + kClockNoiseMs) age_ms = *by_origin;
+  commit_tick(writer, book, age_ms, clock, Cause::resume);
 }
 
 std::optional<int64_t> Age::age_by_origin(const CellImage& book) const {
-  if (tables_.hold_cells() == 0 || this_boot() == 0) return std::nullopt;
+  if (this_boot() == 0) return std::nullopt;
   CellImage rest;
   commit::peek_cell(store_, tables_.hold(0), kTickOrigin + 1, rest);
   if (rest.word_version[kTickOrigin] != book.word_version[kAge] ||
@@ -169,9 +112,8 @@ std::optional<int64_t> Age::age_by_origin(const CellImage& book) const {
 }
 
 void Age::add_rest(commit::WriteSet& set, log::LogWriter& writer, int64_t age_ms) const {
-  if (tables_.hold_cells() == 0) return;
   const Unit unit = tables_.hold(0);
-  const auto rest = commit::read_cell<kLengthened + 1>(store_, writer.executor(), unit);
+  const auto rest = commit::read_cell<kDurableAge + 1>(store_, writer.executor(), unit);
   const auto write = [&](HoldWord word, uint64_t value) {
     set.set(unit, word, rest.version, value, rest.value[word]);
   };
@@ -179,10 +121,6 @@ void Age::add_rest(commit::WriteSet& set, log::LogWriter& writer, int64_t age_ms
   // Rounded up, so that age is rounded down.
   write(kTickOrigin, static_cast<uint64_t>(base::boot_clock_ns() / base::kNsPerMs + 1 - age_ms));
   if (log::is_journaled(store_)) write(kDurableAge, static_cast<uint64_t>(durable_ms()));
-  if (std::cmp_equal(rest.value[kTickWindow], window_ms_)) return;
-  write(kTickWindow, static_cast<uint64_t>(window_ms_));
-  if (horizon_of_shorter(rest.value[kTickWindow]) != 0)
-    write(kLengthened, rest.value[kLengthened] + 1);
 }
 
 void Age::put(commit::WriteSet& set, const CellImage& book, uint32_t word, uint64_t value) const {
@@ -228,38 +166,11 @@ void Age::commit_tick(log::LogWriter& writer, const CellImage& book, int64_t age
     put(set, book, kDate, make_date(offset_of(date), false));
   else if (!is_near(offset_ms, date))
     doubt_date(set, book, offset_ms, age_ms);
-  // The origin was read before the commit of the last tick. If that session slept in between, the
-  // origin overstates the age of that tick's mark (G1), so the mark is replaced.
-  const uint32_t mark =
-      cause == Cause::resume_by_origin ? newest_mark(book) : place_of_mark(book, age_ms);
-  put(set, book, mark, static_cast<uint64_t>(age_ms));
   add_rest(set, writer, age_ms);
   const commit::CommitResult result = writer.commit(set);
   // A conflict means that another session ticked or opened an account. The next call retries.
   if (result.outcome != commit::Outcome::committed) return;
   note_seen(result.position, read_ns != 0 ? read_ns : base::boot_clock_ns());
-}
-
-// Returns the mark that a tick writes. The newest mark moves with each tick, to cover payments made
-// before a pause. A new mark begins once the previous one is far enough behind. It takes an empty
-// word, or the oldest mark's if the second oldest has also left the window.
-uint32_t Age::place_of_mark(const CellImage& book, int64_t age_ms) const {
-  const auto passed_since_mark = [&](uint32_t word) {
-    return age_ms - static_cast<int64_t>(book.value[word]);
-  };
-  std::array<uint32_t, kMarkCount> words;  // newest first, with the empty ones last
-  std::iota(words.begin(), words.end(), uint32_t{kMarks});
-  // An insertion sort, because a payment must not allocate.
-  for (uint32_t i = 1; i < kMarkCount; ++i)
-    for (uint32_t k = i; k > 0; --k)
-      if (book.word_version[words[k]] > book.word_version[words[k - 1]])
-        std::swap(words[k], words[k - 1]);
-  const uint32_t newest = words[0], before = words[1], second = words[kMarkCount - 2],
-                 oldest = words[kMarkCount - 1];
-  if (book.word_version[before] != 0 && passed_since_mark(before) * kMarksPerWindow < window_ms_)
-    return newest;
-  if (book.word_version[oldest] == 0 || passed_since_mark(second) > window_ms_) return oldest;
-  return newest;
 }
 
 int64_t Age::peek(CellImage& book) const {
@@ -297,7 +208,6 @@ int64_t Age::durable_ms() const {
   const commit::WordImage tick = commit::peek_word(store_, tables_.book(), kAge);
   if (Position{tick.version} <= log::durable_position(store_))
     return static_cast<int64_t>(tick.value);
-  if (tables_.hold_cells() == 0) return 0;
   return static_cast<int64_t>(commit::peek_word(store_, tables_.hold(0), kDurableAge).value);
 }
 
@@ -305,21 +215,6 @@ int64_t Age::clock_ahead_ms(int64_t date_ms) const {
   CellImage book;
   const int64_t age_ms = peek(book);
   return book.word_version[kDate] == 0 ? 0 : date_ms - offset_of(book.value[kDate]) - age_ms;
-}
-
-uint64_t Age::peek_horizon() const {
-  CellImage book;
-  const int64_t age_ms = peek(book);
-  return horizon_of(book, age_ms, window_ms_);
-}
-
-uint64_t Age::peek_forgotten_horizon() const {
-  if (tables_.hold_cells() == 0) return peek_horizon();
-  // kLengthened is read last, because the tick that sets it may replace the only old mark.
-  const uint64_t before_tick =
-      horizon_of_shorter(commit::peek_word(store_, tables_.hold(0), kTickWindow).value);
-  const uint64_t lengthened = commit::peek_word(store_, tables_.hold(0), kLengthened).version;
-  return std::max({peek_horizon(), before_tick, lengthened});
 }
 
 }  // namespace casbook::book

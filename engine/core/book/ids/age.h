@@ -1,30 +1,23 @@
-// A book's age measures elapsed time. Payment IDs are evicted by age, so a wrong wall clock never
-// makes the book drop one early. The date comes from the wall clock. It is displayed, and is used
-// to refuse IDs from the future.
+// A book's age measures elapsed time. Holds expire by age, so a wrong wall clock never ends one
+// early. The date comes from the wall clock. It is displayed, and is used to refuse IDs from the
+// future.
 //
 // Sessions periodically write the age into the book cell. Such a commit is called a tick.
 //
 //   kAge         ms, as of the last tick
 //   kDate        date less age, ms << 1 | 1 if the host's clock was synchronised
 //   kDateBefore  what an unsynchronised clock has told last that disagreed with kDate
-//   kMarks       8 ages of ticks, in ms; the version of each word is the position of its tick
 //
-// The book cell is full, so cell 0 of the table of holds has the rest. Ticks of release 0.2 leave
-// it unchanged, and format 7 does not have it.
+// Cell 0 of the table of holds has the rest.
 //
 //   kTickBoot    identifies the boot of the host that ticked
 //   kTickOrigin  its CLOCK_BOOTTIME less age, in ms; valid if the word has the version of kAge
 //   kDurableAge  the age of the newest tick that was durable when the last tick was made
-//   kTickWindow  the window at the last tick, in ms
-//   kLengthened  its version is the newest tick that found a longer window than the tick before it,
-//                if IDs had left the shorter one
 //
 // G1 Between ticks age goes on by CLOCK_BOOTTIME from when this host first saw the tick, which is
 //    after its commit. So age never runs ahead of the time that has passed, whichever host ticked
 //    before, however often one died, and though a session slept in its tick.
-// G2 Everything up to a mark's position is at least as old as the mark: it was committed before.
-//
-// G3 After any restart, reboot or failover, age is at least that of the last durable tick.
+// G2 After any restart, reboot or failover, age is at least that of the last durable tick.
 //
 // A rebuilt or restored book counts the time since its last tick if that tick was made in the same
 // boot of this host, or if the wall clock was synchronised both then and now.
@@ -47,9 +40,10 @@ struct HostClock {
   bool is_synchronised = false;
 };
 
+constexpr int64_t kTickMs = 60'000;
 // Clocks disagree if they differ by more than this. A smaller difference can be the time between
 // the last tick and a crash of its host.
-constexpr int64_t kDateToleranceMs = 120'000;
+constexpr int64_t kDateToleranceMs = 2 * kTickMs;
 // A clock before 2020-01-01 was never set. The book ignores it, also when it judges IDs.
 constexpr int64_t kClockSetMs = 1'577'836'800'000;
 
@@ -59,7 +53,7 @@ class Age {
 
   // Tries once to tick if a tick is due. Every payment calls it, mostly for one comparison.
   void keep(log::LogWriter& writer, int64_t date_ms) {
-    if (date_ms - looked_ms_ >= tick_ms_ || date_ms < looked_ms_) [[unlikely]]
+    if (date_ms - looked_ms_ >= kTickMs || date_ms < looked_ms_) [[unlikely]]
       tick(writer, {date_ms});
   }
   // Ticks when a tick is due, or when the clock is synchronised and the book does not know its
@@ -77,43 +71,21 @@ class Age {
   int64_t ticked_ms() const;
   // Returns the book's date at the last tick, or 0 before the first tick.
   int64_t ticked_date_ms() const;
-  // Returns an age that the book will never fall below (G3). Without a journal the book ends with
+  // Returns an age that the book will never fall below (G2). Without a journal the book ends with
   // its host, so that is peek_ms(). Writes nothing.
   int64_t durable_ms() const;
-  // Returns the position up to which all commits had left the window at the last check.
-  uint64_t horizon() const { return horizon_; }
-  // IDs up to this position may be evicted because they have expired. Once a book spills, later
-  // ones go to disk first, so that a run knows the date of every ID that is missing from it.
-  uint64_t expiry_horizon() const { return expiry_horizon_; }
   // Returns the date that the book expected at the last check. The wall clock may differ.
   int64_t date_ms() const { return date_ms_; }
-  // Ids dated before this may be evicted.
-  int64_t horizon_date_ms() const { return date_ms_ - window_ms_; }
-  // IDs from before the first tick have no known age until a mark has left the window. Until then
-  // they expire by date, as in release 0.1, because a full table would otherwise stay full.
-  bool was_expired(uint64_t position, int64_t date_ms) const {
-    return position < former_.first_tick &&
-           date_ms < std::min(former_.horizon_ms, horizon_date_ms());
-  }
-
   // Returns how far the wall clock is ahead of the book's date, or 0 before the first tick.
-  // peek_horizon() returns the current horizon(). Observers may call both.
+  // Observers may call it.
   int64_t clock_ahead_ms(int64_t date_ms) const;
-  uint64_t peek_horizon() const;
-  uint64_t peek_expiry_horizon() const { return limit_expiry(peek_horizon()); }
-  // No ID after this position has left the window, or any shorter window that the book once had.
-  uint64_t peek_forgotten_horizon() const;
 
  private:
-  enum class Cause { tick, resume, resume_by_origin };
+  enum class Cause { tick, resume };
 
   int64_t peek(commit::CellImage& book) const;
-  uint64_t horizon_of_shorter(uint64_t window_ms) const;
-  uint64_t limit_expiry(uint64_t horizon) const;
   int64_t passed_ms(uint64_t tick) const;
   void note_seen(uint64_t tick, int64_t at_ns) const;
-  void look(const commit::CellImage& book, int64_t age_ms, int64_t date_ms);
-  uint32_t place_of_mark(const commit::CellImage& book, int64_t age_ms) const;
   void put(commit::WriteSet& set, const commit::CellImage& book, uint32_t word,
            uint64_t value) const;
   void doubt_date(commit::WriteSet& set, const commit::CellImage& book, int64_t offset_ms,
@@ -125,14 +97,7 @@ class Age {
 
   const commit::Store& store_;
   const Tables& tables_;
-  const int64_t window_ms_, tick_ms_;
   int64_t looked_ms_ = INT64_MIN / 2, date_ms_ = 0;
-  uint64_t horizon_ = 0;
-  uint64_t expiry_horizon_ = 0;
-  struct {
-    uint64_t first_tick = 0;
-    int64_t horizon_ms = 0;
-  } former_;
 };
 
 }  // namespace casbook::book

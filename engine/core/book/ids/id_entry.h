@@ -13,8 +13,6 @@ namespace casbook::book {
 constexpr uint64_t kContinuationMask = 7;
 
 // undated:1 | time:43 | code:8 | kind:3 | bytes:6 | continuation entry + 1:3
-//
-// A process of release 0.1 reads an undated entry as one of the year 2305, so it never evicts it.
 inline uint64_t pack_answer(int64_t time_ms, uint8_t code, const IdForm& id,
                             uint32_t continuation_1) {
   return (id.is_undated ? kUndated : 0) | static_cast<uint64_t>(time_ms) << 20 |

@@ -8,7 +8,6 @@
 #include <casbook/types.h>
 
 #include "base/id_bits.h"
-#include "base/older_ids.h"
 
 namespace casbook::book {
 
@@ -26,15 +25,10 @@ struct IdForm {
   // of 32 hexadecimal digits looks the same. Comparisons ignore this flag.
   bool is_undated;
 
-  // Returns true if release 0.1 stored this ID in another form, which take_older() gives.
-  bool take(const ExternalId& id) {
+  void take(const ExternalId& id) {
     if (id.kind() == ExternalId::Kind::text && !id.has_digest()) return take_text(id);
     take_words(id);
-    return base::OlderIds::had_blanks(id);
   }
-  // Release 0.1 compared texts byte by byte, but stored an upper-case ULID as bits. It refused the
-  // ULIDs whose years take() does not accept, so none of those are stored.
-  void take_older(const ExternalId& id);
 
   bool is_long() const { return bytes > 16; }
   bool is_same(const IdForm& other) const {
@@ -50,8 +44,7 @@ struct IdForm {
   }
 
  private:
-  bool take_text(const ExternalId& id);
-  bool take_trimmed(const ExternalId& id);
+  void take_text(const ExternalId& id);
   void take_words(const ExternalId& id) {
     words = id.words();
     kind = static_cast<uint8_t>(id.kind());

@@ -1,5 +1,5 @@
 // A payment ID's home is the first bucket of its chain, where nearly every ID finds room. These
-// functions are inline, so that the short path is compiled for one shape of buckets.
+// functions are inline, because they are on the short path.
 #pragma once
 
 #include <algorithm>
@@ -29,9 +29,9 @@ inline void place_number(PaymentIds::Key& key, uint64_t buckets, uint64_t seed) 
 }
 
 // Fills the rest of a key whose form is known.
-[[gnu::always_inline]] inline void place_id(PaymentIds::Key& key, const commit::IdBucket& shape,
-                                            uint64_t buckets, uint64_t seed) {
-  if (shape.entries == commit::kIdEntriesMax && key.form.kind == kNumberKind) {
+[[gnu::always_inline]] inline void place_id(PaymentIds::Key& key, uint64_t buckets, uint64_t seed) {
+  const commit::IdBucket& shape = commit::kIdBucket;
+  if (key.form.kind == kNumberKind) {
     place_number(key, buckets, seed);
   } else {
     const uint64_t salt = seed + (uint64_t{key.form.kind} << 8 | key.form.bytes);
@@ -48,12 +48,11 @@ inline void place_number(PaymentIds::Key& key, uint64_t buckets, uint64_t seed) 
 // The entry that a new ID gets, with a consistent snapshot of its bucket.
 struct HomeRoom {
   uint64_t version, prints, gone, gone_after;
-  uint32_t entry;       // initially, where the search for an expired entry begins
+  uint32_t entry;       // initially, where the search for a spilled entry begins
   uint32_t rest_entry;  // of an ID of more than 16 bytes
 };
 
 struct IdClocks {
-  const Age& age;
   int64_t now_ms;
   uint64_t spilled;  // everything up to this position is on disk
 };
@@ -68,16 +67,14 @@ struct IdClocks {
   return false;
 }
 
-// Finds an expired entry that has no continuation and whose date is certain. Raises GONE to that
+// Finds a spilled entry that has no continuation and whose date is certain. Raises GONE to that
 // date.
-[[gnu::always_inline]] inline bool find_expired(commit::Cell& bucket, const commit::IdBucket& shape,
-                                                const IdClocks& clocks, HomeRoom& room) {
-  const uint64_t horizon = std::max(clocks.age.expiry_horizon(), clocks.spilled);
+[[gnu::always_inline]] inline bool find_spilled_entry(commit::Cell& bucket, const IdClocks& clocks, HomeRoom& room) {
+  const commit::IdBucket& shape = commit::kIdBucket;
   const auto next = [&](uint32_t entry) { return entry + 1 < shape.entries ? entry + 1 : 0; };
   for (uint32_t left = shape.entries; left > 0; --left, room.entry = next(room.entry)) {
     const commit::Word* const words = &bucket.word(word_of(room.entry, 0));
-    const uint64_t position = words[kIdAnswer].hi.load_relaxed();
-    if (position > horizon) continue;
+    if (words[kIdAnswer].hi.load_relaxed() > clocks.spilled) continue;
     const uint64_t answer = words[kIdAnswer].lo.load_relaxed();
     // The answer of a continuation is 0.
     if (answer == 0 || answer & (kContinuationMask | kUndated)) continue;
@@ -86,21 +83,19 @@ struct IdClocks {
     const IdForm form{.words = {words[kIdLow].lo.load_relaxed(), words[kIdHigh].lo.load_relaxed()},
                       .kind = kind};
     const int64_t date = form.own_time_ms();
-    if (position > clocks.spilled && date >= clocks.age.horizon_date_ms()) continue;
     if (date >= 0) room.gone_after = std::max(room.gone_after, static_cast<uint64_t>(date));
     return true;
   }
   return false;
 }
 
-// Finds the two entries of an expired ID that has more than 16 bytes. Such an ID has no date.
-inline bool find_expired_pair(commit::Cell& bucket, const commit::IdBucket& shape,
-                              const IdClocks& clocks, HomeRoom& room) {
-  const uint64_t horizon = std::max(clocks.age.expiry_horizon(), clocks.spilled);
+// Finds the two entries of a spilled ID that has more than 16 bytes. Such an ID has no date.
+inline bool find_spilled_pair(commit::Cell& bucket, const IdClocks& clocks, HomeRoom& room) {
+  const commit::IdBucket& shape = commit::kIdBucket;
   for (uint32_t entry = 0; entry < shape.entries; ++entry) {
     const commit::Word& answer = bucket.word(word_of(entry, kIdAnswer));
     const auto rest = static_cast<uint32_t>(answer.lo.load_relaxed() & kContinuationMask) - 1;
-    if (rest >= shape.entries || rest == entry || answer.hi.load_relaxed() > horizon) continue;
+    if (rest >= shape.entries || rest == entry || answer.hi.load_relaxed() > clocks.spilled) continue;
     room.entry = entry;
     room.rest_entry = rest;
     return true;
@@ -108,8 +103,8 @@ inline bool find_expired_pair(commit::Cell& bucket, const commit::IdBucket& shap
   return false;
 }
 
-inline bool choose_two_entries(commit::Cell& bucket, const commit::IdBucket& shape,
-                               const IdClocks& clocks, HomeRoom& room) {
+inline bool choose_two_entries(commit::Cell& bucket, const IdClocks& clocks, HomeRoom& room) {
+  const commit::IdBucket& shape = commit::kIdBucket;
   const uint32_t free = shape.first_free(room.prints);
   const uint32_t next_free =
       free < shape.entries ? shape.first_free(shape.with_print(room.prints, free, 1)) : free;
@@ -118,24 +113,24 @@ inline bool choose_two_entries(commit::Cell& bucket, const commit::IdBucket& sha
     room.rest_entry = next_free;
     return true;
   }
-  if (find_expired_pair(bucket, shape, clocks, room)) return true;
+  if (find_spilled_pair(bucket, clocks, room)) return true;
   room.rest_entry = free;
   if (free == shape.entries) {
-    if (!find_expired(bucket, shape, clocks, room)) return false;
+    if (!find_spilled_entry(bucket, clocks, room)) return false;
     room.rest_entry = room.entry;
     room.entry = (room.entry + 1) % shape.entries;
   }
-  return find_expired(bucket, shape, clocks, room) && room.entry != room.rest_entry;
+  return find_spilled_entry(bucket, clocks, room) && room.entry != room.rest_entry;
 }
 
 // Finds room for a new ID, which takes two entries if `kIsLong`. Returns false if its home is
-// locked, has overflowed, lacks free or expired entries, or may hold or have evicted the ID. Also
+// locked, has overflowed, lacks free or spilled entries, or may hold or have evicted the ID. Also
 // returns false for an ID that is dated in the future.
 template <bool kIsLong = false>
 [[gnu::always_inline]] inline bool find_room_at_home(commit::Cell& bucket,
-                                                     const commit::IdBucket& shape,
                                                      const PaymentIds::Key& key,
                                                      const IdClocks& clocks, HomeRoom& room) {
+  const commit::IdBucket& shape = commit::kIdBucket;
   room.version = bucket.state.load_acquire();  // [release]
   room.prints = bucket.word(kSummary).lo.load_relaxed();
   room.gone = room.gone_after = bucket.word(kGone).lo.load_relaxed();
@@ -149,10 +144,10 @@ template <bool kIsLong = false>
                    own > clocks.now_ms + kFutureToleranceMs)) [[unlikely]]
     return false;
   if constexpr (kIsLong) {
-    if (!choose_two_entries(bucket, shape, clocks, room)) return false;
+    if (!choose_two_entries(bucket, clocks, room)) return false;
   } else if (shape.has(room.prints, 0)) {
     room.entry = shape.first_free(room.prints);
-  } else if (!find_expired(bucket, shape, clocks, room)) {
+  } else if (!find_spilled_entry(bucket, clocks, room)) {
     return false;
   }
   base::acquire_fence();  // [lock]
@@ -162,12 +157,11 @@ template <bool kIsLong = false>
 // Also returns false if the ID may be on disk, which is checked after the bucket was read.
 template <bool kIsLong = false>
 [[gnu::always_inline]] inline bool find_room_for_new_id(commit::Cell& bucket,
-                                                        const commit::IdBucket& shape,
                                                         const PaymentIds::Key& key,
                                                         const PaymentIds& ids, int64_t now_ms,
                                                         HomeRoom& room) {
   const SpillView& disk = ids.spill_view();
-  return find_room_at_home<kIsLong>(bucket, shape, key, {ids.age(), now_ms, disk.spilled()},
+  return find_room_at_home<kIsLong>(bucket, key, {now_ms, disk.spilled()},
                                     room) &&
          disk.rules_out({key.hash, &key.form, static_cast<int64_t>(room.gone)});
 }

@@ -4,8 +4,7 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
-#include "base/older_ids.h"
-#include "base/window.h"
+#include "book/accounts/hold_table.h"
 #include "book/ids/id_entry.h"
 #include "book/ids/id_home.h"
 #include "book/spill/spilled_entries.h"
@@ -57,34 +56,24 @@ PaymentIds::PaymentIds(const commit::Store& store, const Tables& tables)
     : store_(store),
       tables_(tables),
       seed_(store.mapping().geometry().hash_seed),
-      bucket_(tables.id_bucket()),
-      continuation_(bucket_.print_mask()),
       age_(store, tables),
       spill_view_(store, tables) {}
 
 void PaymentIds::make_key(const PaymentId& id, Key& key) const {
-  key.is_apart_in_older = key.form.take(id.value);
-  hash_form(key);
-}
-
-void PaymentIds::make_older_key(const ExternalId& stored, Key& key) const {
-  key.is_apart_in_older = false;
-  key.form.take_older(stored);
+  key.form.take(id.value);
   hash_form(key);
 }
 
 void PaymentIds::hash_form(Key& key) const {
-  place_id(key, bucket_, tables_.payment_buckets(), seed_);
+  place_id(key, tables_.payment_buckets(), seed_);
 }
 
-// The buckets of a chain are distinct. In the dense table each is drawn from another eighth of it:
+// The buckets of a chain are distinct. Each is drawn from another eighth of the table:
 // runs of numbers fill it in a regular pattern, with which a stride would now and then keep step.
 Unit PaymentIds::bucket(const Key& key, uint32_t k) const {
   const uint64_t buckets = tables_.payment_buckets(), eighth = buckets / kIdChainMax;
   uint64_t index = key.home;
-  if (bucket_.entries != commit::kIdEntriesMax)
-    index += k * (1 + base::reduce(key.hash << 24, eighth - 1));
-  else if (k != 0)
+  if (k != 0)
     index += k * eighth + base::reduce(base::hash_bytes(&key.hash, sizeof key.hash, k), eighth);
   return tables_.payments(index < buckets ? index : index - buckets);
 }
@@ -92,14 +81,7 @@ Unit PaymentIds::bucket(const Key& key, uint32_t k) const {
 std::optional<IdAnswer> PaymentIds::find(const PaymentId& id, const IdScope& scope) const {
   Key key;
   make_key(id, key);
-  if (auto answer = find(key, scope)) return answer;
-  // A payer skips the older forms in the same case: see OlderPayments::plan().
-  if (!key.is_apart_in_older && commit::peek_word(store_, tables_.book(), kOlderForms).value == kNoneOlder) return std::nullopt;
-  for (const ExternalId& older : base::OlderIds(id.value)) {
-    make_older_key(older, key);
-    if (auto answer = find(key, scope)) return answer;
-  }
-  return std::nullopt;
+  return find(key, scope);
 }
 
 std::optional<IdAnswer> PaymentIds::find(const Key& key, const IdScope& scope) const {
@@ -161,7 +143,7 @@ IdPlan::Kind PaymentIds::put(commit::Executor& executor, const Key& key, uint64_
   const uint32_t rest_1 = image.value[word_of(found->entry, kIdAnswer)] & kContinuationMask;
   write(kIdAnswer, pack_answer(answer.time_ms, answer.code, form, rest_1));
   write(kIdContent, answer.content);
-  // Its window begins anew, and so does that of each OVER that leads to it.
+  // It has yet to be spilled again, so each OVER that leads to it must last.
   const int64_t latest = std::max({date_of(form, latest_date_ms()), age_.date_ms(), int64_t{1}});
   for (uint32_t k = 0; k < found->k; ++k) {
     const auto head = commit::read_cell<1>(store_, executor, bucket(key, k));
@@ -171,24 +153,14 @@ IdPlan::Kind PaymentIds::put(commit::Executor& executor, const Key& key, uint64_
   return IdPlan::Kind::fresh;
 }
 
-bool PaymentIds::has_older_forms() const {
-  CellImage image;
-  for (uint64_t b = 0; b < tables_.payment_buckets(); ++b) {
-    const Unit unit = tables_.payments(b);
-    if (store_.cell(unit).word(kSummary).lo.load_relaxed() == 0) continue;
-    commit::peek_cell(store_, unit, bucket_.words, image);
-    for (uint32_t i = 0; i < bucket_.entries; ++i) {
-      const uint64_t print = bucket_.print_at(image.value[kSummary], i);
-      if (print == 0 || print == continuation_) continue;
-      const IdForm stored = whole_form_of(image, i, bucket_.entries);
-      IdForm now;
-      const auto text = ExternalId::Kind::text;
-      if (stored.kind == static_cast<uint8_t>(text) &&
-          now.take(ExternalId::of_words(text, stored.bytes, stored.words)))
-        return true;
-    }
-  }
-  return false;
+uint64_t PaymentIds::reuse_horizon() const {
+  return commit::peek_word(store_, tables_.hold(0), kReuseHorizon).version;
+}
+
+bool PaymentIds::may_lack_ids() const {
+  if (reuse_horizon() == 0) return false;
+  const CatalogHead runs = read_spill_figures(store_);
+  return runs.covered == 0 || runs.forgotten_ms > 0;
 }
 
 // By the wall clock or by the date that the book expects, whichever is later: a host that has
@@ -199,13 +171,11 @@ bool PaymentIds::is_from_future(int64_t own_ms, int64_t now_ms) const {
   return latest >= kClockSetMs && own_ms > latest + kFutureToleranceMs;
 }
 
-// One in 64 UUIDs that are made from a hash looks like a UUIDv7, nearly always of a far future. A
-// book that forgets no ID needs no date, and stores it without one. Its eviction would otherwise
+// One in 64 UUIDs that are made from a hash looks like a UUIDv7, nearly always of a far future. The
+// book needs no date to remember it, and stores it without one. Its eviction would otherwise
 // raise GONE for centuries. The key stays the same, because the mark is no part of it.
 IdForm PaymentIds::form_to_store(IdForm form, int64_t now_ms) const {
-  if (form.kind == kUuidKind && is_from_future(form.own_time_ms(), now_ms))
-    form.is_undated =
-        std::chrono::milliseconds(store_.mapping().geometry().window_ms) == kWindowForever;
+  if (form.kind == kUuidKind && is_from_future(form.own_time_ms(), now_ms)) form.is_undated = true;
   return form;
 }
 
@@ -215,10 +185,8 @@ bool PaymentIds::plan_common(const Key& key, int64_t now_ms) {
   HomeRoom room{.entry = last_entry_};
   commit::Cell& home = store_.cell(unit);
   const bool is_long = key.form.is_long();
-  const bool has_room =
-      is_long ? bucket_.entries == commit::kIdEntriesMax &&
-                    find_room_for_new_id<true>(home, bucket_, key, *this, now_ms, room)
-              : find_room_for_new_id(home, bucket_, key, *this, now_ms, room);
+  const bool has_room = is_long ? find_room_for_new_id<true>(home, key, *this, now_ms, room)
+                                : find_room_for_new_id(home, key, *this, now_ms, room);
   if (!has_room) return false;
   last_entry_ = room.entry;
   uint64_t summary = bucket_.with_print(room.prints, room.entry, key.fingerprint);
@@ -242,7 +210,6 @@ class PaymentIds::SlowPlan {
  public:
   SlowPlan(PaymentIds& ids, commit::Executor& executor, const Key& key, int64_t now_ms)
       : ids_(ids),
-        bucket_(ids.bucket_),
         heads_(ids.heads_),
         executor_(executor),
         key_(key),
@@ -311,7 +278,7 @@ class PaymentIds::SlowPlan {
       if (k < at_)
         set.set(units_[k], kOver, head.version, std::max(latest, head.value[kOver]),
                 head.value[kOver]);
-      else  // for an older library that is attached: it may go past at_ and write nothing there
+      else
         set.guard(units_[k], head.version);
     }
   }
@@ -335,9 +302,7 @@ class PaymentIds::SlowPlan {
     for (uint32_t i = 0; i < needed_; ++i)
       if (evicts_[i]) evict(head, room_[i], target);
     const uint64_t over = head.value[kOver];
-    target.clears_over = over != 0 && (head.word_version[kOver] <= ids_.spill_view_.spilled() ||
-                                       (head.word_version[kOver] <= ids_.age_.expiry_horizon() &&
-                                        static_cast<int64_t>(over) < ids_.age_.horizon_date_ms()));
+    target.clears_over = over != 0 && head.word_version[kOver] <= ids_.spill_view_.spilled();
     if (target.clears_over && !base::mutated(Mutant::ids_over_cleared_plain))
       target.gone = std::max(target.gone, over);
   }
@@ -355,13 +320,9 @@ class PaymentIds::SlowPlan {
   }
 
   bool is_gone(uint32_t k) const {
-    auto gone = static_cast<int64_t>(heads_[k].value[kGone]);
-    // Of a time when the clock was far ahead. What went since then has an ordinary date, or one
-    // that is refused as of the future.
-    if (gone > ids_.latest_date_ms() && ids_.has_expired(heads_[k].word_version[kGone]))
-      gone = ids_.age_.horizon_date_ms() + kFutureToleranceMs;
+    const auto gone = static_cast<int64_t>(heads_[k].value[kGone]);
     if (own_ms_ < 0 || own_ms_ > gone || base::mutated(Mutant::ids_gone_unseen)) return false;
-    // What was evicted from a book that spills is on disk, unless it has left the window.
+    // What was evicted from a book that spills is on disk, unless it was lost before a conversion.
     return ids_.spill_view_.load_spilled() == 0 || own_ms_ <= forgotten_ms_;
   }
 
@@ -370,19 +331,11 @@ class PaymentIds::SlowPlan {
   }
 
   bool is_evictable(uint32_t k, uint32_t entry) const {
-    const Age& age = ids_.age_;
-    const int64_t answered = answer_time(heads_[k].value[word_of(entry, kIdAnswer)]);
     if (base::mutated(Mutant::ids_evict_unexpired)) return true;
-    if (base::mutated(Mutant::ids_clock_evicts))
-      return answered < now_ms_ - (age.date_ms() - age.horizon_date_ms());
-    const uint64_t position = heads_[k].word_version[word_of(entry, kIdAnswer)];
-    const int64_t date = date_of(form_of(heads_[k], entry), ids_.latest_date_ms());
-    if (position <= ids_.spill_view_.spilled()) return true;
-    if (position <= age.expiry_horizon()) return date < 0 || date < age.horizon_date_ms();
-    return age.was_expired(position, std::max(answered, date));
+    return heads_[k].word_version[word_of(entry, kIdAnswer)] <= ids_.spill_view_.spilled();
   }
 
-  // Takes free entries, and with `may_evict` expired ones too. Returns whether there are enough.
+  // Takes free entries, and with `may_evict` spilled ones too. Returns whether there are enough.
   bool take_entries(uint32_t k, bool may_evict) {
     uint32_t found = 0;
     for (uint32_t i = 0; i < bucket_.entries && found < needed_; ++i) {
@@ -416,7 +369,6 @@ class PaymentIds::SlowPlan {
   }
 
   PaymentIds& ids_;
-  const IdBucket& bucket_;
   CellImage* const heads_;
   commit::Executor& executor_;
   const Key& key_;
@@ -458,7 +410,7 @@ void PaymentIds::insert(commit::WriteSet& set, uint8_t code, uint64_t content,
   if (id.is_long()) put_entry(set, t.continuation, id.words[2], id.words[3], 0, id.words[4]);
 }
 
-// What it replaces is free or expired, and is read here: it is of the version planned for, or the
+// What it replaces is free or spilled, and is read here: it is of the version planned for, or the
 // commit fails.
 void PaymentIds::put_entry(commit::WriteSet& set, uint32_t entry, uint64_t low, uint64_t high,
                            uint64_t answer, uint64_t content) const {

@@ -9,13 +9,11 @@
 //   was
 //                    cleared
 //
-// An id is evicted when its commit is older than the window by age (age.h), a dated one also only
-// when its own date is. A dated id that is not newer than GONE of a bucket that it has to read is
-// refused, whatever any clock says: it executes at most once, for ever. An id without a date keeps
-// the promise for the window.
+// An id is evicted only once it has been spilled (book/spill/spill_state.h). Every look-up reads
+// the buckets first and the runs on disk second. GONE says for which dates the runs must be asked.
 //
-// An id is also evicted once it has been spilled (book/spill/spill_state.h). Every look-up reads
-// the buckets first and the runs on disk second. GONE then only says that the runs must be asked.
+// A book may have lost ids before its conversion (migration/README.md). It refuses a dated id that
+// is not newer than the last of those, so such an id still executes at most once.
 #pragma once
 
 #include <optional>
@@ -80,10 +78,8 @@ class PaymentIds {
   struct Key {
     uint64_t hash, home, fingerprint;
     IdForm form;
-    bool is_apart_in_older;  // release 0.1 kept what was sent under another key, make_older_key()'s
   };
   void make_key(const PaymentId& id, Key& key) const;
-  void make_older_key(const ExternalId& stored, Key& key) const;
   // The rest of a key whose form is known.
   void hash_form(Key& key) const;
   // The k-th bucket of its chain, below kIdChainMax.
@@ -116,13 +112,15 @@ class PaymentIds {
   // Without a session; writes nothing. The answer may be kUnreadable.
   std::optional<IdAnswer> find(const PaymentId& id, const IdScope& scope = kAnyId) const;
   std::optional<IdAnswer> find(const Key& key, const IdScope& scope = kAnyId) const;
-  // Whether an entry stands under a form in which only release 0.1 keeps it. Looks at all of them.
-  bool has_older_forms() const;
 
-  // Before each plan(): what may be evicted depends on it.
+  // Returns the position up to which the book may have used an id twice, because it had a finite
+  // window before its conversion. It is 0 in any other book.
+  uint64_t reuse_horizon() const;
+  // Returns whether some ids from that time are lost, together with their records.
+  bool may_lack_ids() const;
+
+  // Before each plan(), which compares an id's date with the book's.
   void keep_age(log::LogWriter& writer, int64_t now_ms) { age_.keep(writer, now_ms); }
-  // Everything committed up to this position is older than the window.
-  bool has_expired(uint64_t position) const { return position <= age_.horizon(); }
   // The entry that the last id got in its home. The next number of a run most often gets the same.
   uint32_t last_entry() const { return last_entry_; }
   void note_entry(uint32_t entry) { last_entry_ = entry; }
@@ -165,8 +163,9 @@ class PaymentIds {
   const commit::Store& store_;
   const Tables& tables_;
   uint64_t seed_;
-  const commit::IdBucket bucket_;
-  const uint64_t continuation_;  // the print of an entry that goes on from another
+  static constexpr const commit::IdBucket& bucket_ = commit::kIdBucket;
+  // The print of an entry that goes on from another.
+  static constexpr uint64_t continuation_ = bucket_.print_mask();
   uint32_t last_entry_ = 0;
   Age age_;
   SpillView spill_view_;

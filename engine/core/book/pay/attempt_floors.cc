@@ -72,9 +72,6 @@ bool is_stamp_stale_slow(log::LogWriter& writer, const Tables& tables, const Pay
   const SlotTable slots(store);
   if (slots.version() > position.value && (!slot || slots.changed_at(*slot) > position))
     return true;
-  if (commit::peek_word(store, tables.book(), kAge).version > position.value &&
-      Age(store, tables).peek_forgotten_horizon() > position.value)
-    return true;
   // Reading the home first completes a commit that has locked it.
   const FloorBuckets buckets(store, tables, id);
   return commit::read_word(store, writer.executor(), buckets.home(), kOver).version >

@@ -2,14 +2,13 @@
 //
 // An attempt carries a stamp, which is a position that its client had seen before it sent the
 // attempt. The attempt commits only if its stamp is not below the floor of its ID. That floor is
-// the latest of four positions:
+// the latest of three positions:
 //
 //  1. The lowest version of the word OVER in four buckets, of which the first is the ID's home.
 //     end_attempts() writes those words again, with the same values. Other IDs that are ended or
 //     overflow their buckets write such words too, but rarely all four.
 //  2. The start of the term in which it is checked, because a resize or a restore loses the first.
 //  3. The last change of the payer's slot, because another group may have ended the attempt.
-//  4. The last commit that has left the window, because the ID's answer may be forgotten.
 //
 // A floor that is higher than necessary only makes an open request take another stamp.
 //
@@ -42,7 +41,7 @@ bool is_stamp_stale_slow(log::LogWriter& writer, const Tables& tables, const Pay
 inline bool is_stamp_stale(log::LogWriter& writer, const Tables& tables, const PaymentId& id) {
   return writer.stamp().is_set() && is_stamp_stale_slow(writer, tables, id);
 }
-// Returns whether the first of the four floors is above that position.
+// Returns whether the first of the three floors is above that position.
 bool may_have_ended_attempts(const commit::Store& store, const Tables& tables, const PaymentId& id,
                              Position after);
 // Returns the refusal of a stale attempt. Its amount is a new stamp.

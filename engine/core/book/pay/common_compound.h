@@ -28,8 +28,7 @@ class CommonCompoundPayer {
       : writer_(writer), tables_(tables), ids_(ids), plan_(plan), set_(set) {}
 
   // Returns whether it has committed the request, and then fills `receipt`. `key` is that of its
-  // ID. Precondition: check_compound(). The book has admitted the request's features and its user,
-  // and has no ID in a form of release 0.1.
+  // ID. Precondition: check_compound().
   bool try_pay(const Compound& request, std::span<const Guard> guards, const PaymentIds::Key& key,
                Receipt& receipt);
 

@@ -20,11 +20,7 @@ using commit::kUnitBytes;
 
 namespace {
 
-constexpr uint32_t kDenseShape = 1;
-
-constexpr uint64_t bucket_bytes(uint32_t shape) {
-  return commit::units_of(commit::kIdBuckets[shape].words) * kUnitBytes;
-}
+constexpr uint64_t kBucketBytes = commit::units_of(commit::kIdBucket.words) * kUnitBytes;
 
 [[gnu::always_inline]] inline void prefetch_lines(const std::byte* first, uint64_t count) {
 #pragma GCC unroll 8
@@ -57,17 +53,17 @@ bool begins_on_general_path(const Payment& payment) {
 
 }  // namespace
 
-[[gnu::always_inline]] inline void CommonPayer::prefetch_home(uint64_t index, uint64_t bytes) {
+[[gnu::always_inline]] inline void CommonPayer::prefetch_home(uint64_t index) {
   constexpr uint64_t kStepMax = 8, kAhead = 4;  // payers that share a counter skip numbers
-  const std::byte* const home = buckets_ + index * bytes;
+  const std::byte* const home = buckets_ + index * kBucketBytes;
   const uint64_t step = index - std::exchange(last_home_, index);
   // The ID's entry can be predicted only within a run of numbers.
-  if (step > kStepMax) return prefetch_lines(home, bytes / kUnitBytes);
+  if (step > kStepMax) return prefetch_lines(home, kBucketBytes / kUnitBytes);
   const std::byte* const entry = home + kUnitBytes + ids_.last_entry() * kUnitBytes;
   base::prefetch_for_write(home);
   base::prefetch_for_write(entry);
-  base::prefetch_for_write(home + kAhead * step * bytes);
-  base::prefetch_for_write(entry + kAhead * step * bytes);
+  base::prefetch_for_write(home + kAhead * step * kBucketBytes);
+  base::prefetch_for_write(entry + kAhead * step * kBucketBytes);
 }
 
 // Prefetching the address of an invalid handle is harmless.
@@ -75,16 +71,14 @@ bool begins_on_general_path(const Payment& payment) {
   base::prefetch_for_write(accounts_ + payment.postings()[0].account.index * kUnitBytes);
   base::prefetch_for_write(accounts_ + payment.postings()[1].account.index * kUnitBytes);
   const ExternalId& id = payment.id().value;
-  if (id.kind() == ExternalId::Kind::text || id.size() != 16 || payment.posting_count() != 2 ||
-      !is_dense_) [[unlikely]]
+  if (id.kind() == ExternalId::Kind::text || id.size() != 16 || payment.posting_count() != 2) [[unlikely]]
     return prefetch_slow(payment, key);
-  key.is_apart_in_older = base::OlderIds::had_blanks(id);
   key.form = {.words = {id.words()[0], id.words()[1]},
               .kind = static_cast<uint8_t>(id.kind()),
               .bytes = 16};
-  place_id(key, commit::kIdBuckets[kDenseShape], bucket_count_, seed_);
+  place_id(key, bucket_count_, seed_);
   ids_.spill_view().prefetch(key.hash);
-  prefetch_home(key.home, bucket_bytes(kDenseShape));
+  prefetch_home(key.home);
 }
 
 [[gnu::noinline]] void CommonPayer::prefetch_slow(const Payment& payment, Key& key) {
@@ -92,11 +86,11 @@ bool begins_on_general_path(const Payment& payment) {
     base::prefetch_for_write(accounts_ + payment.postings()[i].account.index * kUnitBytes);
   ids_.make_key(payment.id(), key);
   ids_.spill_view().prefetch(key.hash);
-  prefetch_home(key.home, bucket_bytes(is_dense_));
+  prefetch_home(key.home);
 }
 
 [[gnu::noinline, gnu::cold]] uint64_t CommonPayer::recount_accounts() const {
-  if (store_.has_payment_records()) account_count_ = tables_.account_count();
+  account_count_ = tables_.account_count();
   return account_count_;
 }
 
@@ -112,7 +106,7 @@ bool begins_on_general_path(const Payment& payment) {
          (last_index < account_count_ || last_index < recount_accounts()) &&
          // The ID must be displayed in the same form in which it is compared.
          key.form.kind == static_cast<uint8_t>(payment.id().value.kind()) && key.form.kind != 0 &&
-         !key.form.is_long() && !key.is_apart_in_older && !begins_on_general_path(payment);
+         !key.form.is_long() && !begins_on_general_path(payment);
 }
 
 // Checks a limit in the account's profile. A change of the limit also writes the hot cell, so that
@@ -215,12 +209,11 @@ bool begins_on_general_path(const Payment& payment) {
 }
 
 template <bool kIsLong>
-[[gnu::always_inline]] inline bool CommonPayer::plan_id(const commit::IdBucket& shape,
-                                                        const Key& key, int64_t now_ms) {
-  Cell& bucket =
-      *reinterpret_cast<Cell*>(buckets_ + key.home * commit::units_of(shape.words) * kUnitBytes);
+[[gnu::always_inline]] inline bool CommonPayer::plan_id(const Key& key, int64_t now_ms) {
+  const commit::IdBucket& shape = commit::kIdBucket;
+  Cell& bucket = *reinterpret_cast<Cell*>(buckets_ + key.home * kBucketBytes);
   HomeRoom room{.entry = ids_.last_entry()};
-  if (!find_room_for_new_id<kIsLong>(bucket, shape, key, ids_, now_ms, room)) return false;
+  if (!find_room_for_new_id<kIsLong>(bucket, key, ids_, now_ms, room)) return false;
   commit::Word* const entry = &bucket.word(kEntries) + size_t{room.entry} * kIdEntryWords;
   ids_.note_entry(room.entry);
   run_.bucket = &bucket, run_.entry = entry;
@@ -276,9 +269,7 @@ template <bool kIsLong>
 
 [[gnu::noinline, CASBOOK_FLATTEN]] CommonPayer::Paid CommonPayer::try_pay_extended(
     const Payment& payment, const Guard* guard, const Key& key, Receipt& receipt) {
-  if (!has_extensions_ || (payment.id().value.has_digest() && !takes_long_ids_) ||
-      (!payment.user().empty() && !takes_users_) ||
-      !describe_extension(payment, key, tables_.account_count(), extension_) ||
+  if (!describe_extension(payment, key, tables_.account_count(), extension_) ||
       begins_on_general_path(payment))
     return leave_to_general_path();
   const int64_t now_ms = base::wall_clock_ms();
@@ -298,9 +289,8 @@ template <bool kIsLong>
   }
   commit::set_postings({postings, count}, run_.words, extension_);
 
-  const commit::IdBucket& shape = commit::kIdBuckets[kDenseShape];
-  if (!(key.form.is_long() ? plan_id<true>(shape, key, now_ms)
-                           : plan_id<false>(shape, key, now_ms)))
+  if (!(key.form.is_long() ? plan_id<true>(key, now_ms)
+                           : plan_id<false>(key, now_ms)))
     return leave_to_general_path();
   if (extension_.shape.is_placed && !plan_slots(payment, key)) return leave_to_general_path();
   if (is_stamp_stale(writer_, tables_, payment.id())) return leave_to_general_path();
@@ -313,7 +303,6 @@ template <bool kIsLong>
 }
 
 // Precondition: is_common(). `user` is null for a payment without one.
-template <uint32_t kShape>
 [[gnu::always_inline]] inline CommonPayer::Paid CommonPayer::try_pay_pair(
     const Payment& payment, const Guard* guard, const Key& key,
     const commit::PaymentExtension* user, Receipt& receipt) {
@@ -328,7 +317,7 @@ template <uint32_t kShape>
   run_.words.accounts = from.account.index | uint64_t{to.account.index} << commit::kAccountBits |
                         uint64_t{user != nullptr} << commit::kExtensionSlotsShift;
   if (!plan_one_of_two(Side::debit, from) || !plan_one_of_two(Side::credit, to) ||
-      !plan_id<false>(commit::kIdBuckets[kShape], key, now_ms) ||
+      !plan_id<false>(key, now_ms) ||
       is_stamp_stale(writer_, tables_, payment.id()))
     return leave_to_general_path();
 
@@ -343,7 +332,7 @@ template <uint32_t kShape>
 [[gnu::noinline]] bool CommonPayer::try_change_user(std::string_view name) {
   static_assert(
       commit::ExtensionShape{.postings = 2, .user_words = commit::kUserWordsMax}.slots() == 1);
-  if (!has_extensions_ || !takes_users_ || defect_of_user(name)) return false;
+  if (defect_of_user(name)) return false;
   describe_user(name, user_extension_);
   user_bytes_ = name.size();
   return true;
@@ -356,12 +345,11 @@ template <uint32_t kShape>
   const Posting& first = payment.postings()[0];
   user_extension_.shape.sides = first.side == Side::credit ? 1 : 2;
   user_extension_.credited_amount = static_cast<uint64_t>(first.amount);
-  return try_pay_pair<kDenseShape>(payment, guard, key, &user_extension_, receipt);
+  return try_pay_pair(payment, guard, key, &user_extension_, receipt);
 }
 
 // All its callees are inlined, because a payment spends most of its time here.
-template <uint32_t kShape>
-[[CASBOOK_FLATTEN, gnu::hot]] CommonPayer::Paid CommonPayer::try_pay_in(CommonPayer& self,
+[[CASBOOK_FLATTEN, gnu::hot]] CommonPayer::Paid CommonPayer::try_pay_unplaced(CommonPayer& self,
                                                                         const Payment& payment,
                                                                         const Guard* guard,
                                                                         const Key& key,
@@ -369,7 +357,7 @@ template <uint32_t kShape>
   if (!self.is_common(payment, key)) [[unlikely]]
     return self.try_pay_extended(payment, guard, key, receipt);
   if (!payment.user().empty()) return self.try_pay_as_user(payment, guard, key, receipt);
-  return self.try_pay_pair<kShape>(payment, guard, key, nullptr, receipt);
+  return self.try_pay_pair(payment, guard, key, nullptr, receipt);
 }
 
 CommonPayer::CommonPayer(log::LogWriter& writer, const Tables& tables, PaymentIds& ids)
@@ -381,9 +369,6 @@ CommonPayer::CommonPayer(log::LogWriter& writer, const Tables& tables, PaymentId
       buckets_(reinterpret_cast<std::byte*>(&store_.cell(tables.payments(0)))),
       bucket_count_(tables.payment_buckets()),
       seed_(store_.mapping().geometry().hash_seed),
-      is_dense_(store_.mapping().geometry().id_buckets == kDenseShape),
-      has_extensions_(is_dense_ && store_.has_payment_extensions()),
-      try_pay_(is_dense_ ? try_pay_in<kDenseShape> : try_pay_in<0>),
       slots_(store_, tables) {}
 
 void CommonPayer::take_placed() {

@@ -39,23 +39,14 @@ class CommonPayer {
     return try_pay_(*this, payment, guards.data(), key, receipt);
   }
 
-  // An ID of more than 40 bytes takes the general path until enable_feature() has succeeded.
-  bool takes_long_ids() const { return takes_long_ids_; }
-  void take_long_ids() { takes_long_ids_ = true; }
-  // The same holds for a payment with a user, and admit_users().
-  bool takes_users() const { return takes_users_; }
-  void take_users() { takes_users_ = true; }
-  // Precondition: the book is sharded, and has admitted kSlotScopes.
+  // Precondition: the book is sharded.
   void take_placed();
 
  private:
   using TryPay = Paid (*)(CommonPayer&, const Payment&, const Guard*, const Key&, Receipt&);
 
-  // Compiled for each shape of buckets, commit::kIdBuckets.
-  template <uint32_t kShape>
-  static Paid try_pay_in(CommonPayer& self, const Payment& payment, const Guard* guard,
+  static Paid try_pay_unplaced(CommonPayer& self, const Payment& payment, const Guard* guard,
                          const Key& key, Receipt& receipt);
-  template <uint32_t kShape>
   Paid try_pay_pair(const Payment& payment, const Guard* guard, const Key& key,
                     const commit::PaymentExtension* user, Receipt& receipt);
   Paid try_pay_as_user(const Payment& payment, const Guard* guard, const Key& key,
@@ -64,7 +55,7 @@ class CommonPayer {
   Paid try_pay_extended(const Payment& payment, const Guard* guard, const Key& key,
                         Receipt& receipt);
   void prefetch_slow(const Payment& payment, Key& key);
-  void prefetch_home(uint64_t index, uint64_t bytes);
+  void prefetch_home(uint64_t index);
   bool is_common(const Payment& payment, const Key& key) const;
   uint64_t recount_accounts() const;
   bool plan_head(const Payment& payment, const Key& key, int64_t now_ms);
@@ -78,7 +69,7 @@ class CommonPayer {
   bool plan_slots(const Payment& payment, const Key& key);
   bool plan_one_of_two(Side side, const Posting& posting);
   template <bool kIsLong>
-  bool plan_id(const commit::IdBucket& shape, const Key& key, int64_t now_ms);
+  bool plan_id(const Key& key, int64_t now_ms);
   Paid commit_plan(const commit::PaymentExtension* extension, bool is_pair, int64_t now_ms,
                    Receipt& receipt);
   struct AccountWords {
@@ -93,14 +84,10 @@ class CommonPayer {
   PaymentIds& ids_;
   // These are copies, because the compiler reloads every pointer after an atomic access.
   std::byte *const accounts_, *const buckets_;
-  mutable uint64_t account_count_ = 0;  // as last seen; 0 where the book has no payment records
+  mutable uint64_t account_count_ = 0;  // as last seen
   const uint64_t bucket_count_, seed_;
-  const bool is_dense_;
-  const bool has_extensions_;
-  TryPay try_pay_;
+  TryPay try_pay_ = try_pay_unplaced;
   SlotCheck slots_;
-  bool takes_long_ids_ = false;
-  bool takes_users_ = false;
   uint64_t last_home_ = 0;
   commit::PaymentRun run_{};  // the payment that is planned
   commit::PaymentExtension extension_{};

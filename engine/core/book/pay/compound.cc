@@ -215,21 +215,6 @@ bool is_plain(const PaymentTerms& terms) {
          !terms.closes_account && !find_stray_term(terms);
 }
 
-std::optional<LaterFeature> find_later_feature(const Compound& request) {
-  if (std::ranges::any_of(request.payments, has_zero_posting)) return kZeroAmounts;
-  for (const PaymentTerms& terms : request.terms) {
-    if (!needs_terms(terms, request.is_list)) continue;
-    if (terms.balanced != BalancedSide::none) return LaterFeature{"balancing payments"};
-    if (terms.keeps_hold) return LaterFeature{"partial captures"};
-    if (terms.kind == PaymentKind::hold_change) return LaterFeature{"changes of holds"};
-    return LaterFeature{request.is_list ? "holds and refunds in linked lists"
-                                        : "voids with their own IDs"};
-  }
-  const auto has_long_id = [](const Payment& payment) { return payment.id().value.has_digest(); };
-  return std::ranges::any_of(request.payments, has_long_id) ? std::optional(kLongIds)
-                                                            : std::nullopt;
-}
-
 size_t count_table_entries(const Compound& request) {
   constexpr size_t kChangedWords = 5, kRefundFloorEntries = 1;
   size_t entries = 0;

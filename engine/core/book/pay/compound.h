@@ -7,7 +7,6 @@
 #include <casbook/payment_request.h>
 
 #include "book/accounts/slot_check.h"
-#include "book/ids/long_ids.h"
 
 namespace casbook::book {
 
@@ -46,8 +45,6 @@ Result<void> check_single(const Payment& payment);
 
 // Returns whether the terms describe an ordinary payment, as Session::pay() makes.
 bool is_plain(const PaymentTerms& terms);
-// Returns the request's newest feature that an earlier release cannot read, if it has one.
-std::optional<LaterFeature> find_later_feature(const Compound& request);
 // Returns the most entries that the request's holds and refunds can add to its commit.
 size_t count_table_entries(const Compound& request);
 // Returns the hash by which a retry of that payment of the request is recognised.

@@ -2,7 +2,6 @@
 
 #include "base/error.h"
 #include "book/accounts/accounts.h"
-#include "book/ids/long_ids.h"
 #include "book/pay/attempt_floors.h"
 #include "book/pay/foreign_ids.h"
 #include "book/pay/request_prefetch.h"
@@ -42,19 +41,10 @@ void CompoundPayer::Attempt::refuse(Error error) {
 
 Result<void> CompoundPayer::pay(const Compound& request, std::span<const Guard> guards,
                                 std::span<Receipt> receipts) {
-  if (!store_.has_later_room()) return needs_upgrade("holds, refunds and linked payments");
   PaymentIds::Key last_key;
   for (size_t p = 0; p < request.payments.size(); ++p)
     prefetch_request(store_, tables_, ids_, request.payments[p], request.terms_of(p), last_key);
-  if (const auto feature = find_later_feature(request))
-    if (auto admitted = enable_feature(writer_, tables_, *feature); !admitted) return admitted;
-  const auto has_user = [](const Payment& payment) { return !payment.user().empty(); };
-  if (std::ranges::any_of(request.payments, has_user)) {
-    const auto is_admitted = admit_users(writer_, tables_);
-    if (!is_admitted) return is_admitted.error();
-    if (!*is_admitted) return pay_without_users(request, guards, receipts);
-  }
-  if (older_.is_over() && common_.try_pay(request, guards, last_key, receipts[0])) return {};
+  if (common_.try_pay(request, guards, last_key, receipts[0])) return {};
   for (size_t p = 0; p < request.payments.size(); ++p) contents_[p] = content_of(request, p);
   balances_.clear();
   named_slot_ = request.slot;
@@ -65,14 +55,6 @@ Result<void> CompoundPayer::pay(const Compound& request, std::span<const Guard> 
     if (!step) return step.error();
     if (*step == Step::answered) return {};
   }
-}
-
-Result<void> CompoundPayer::pay_without_users(Compound request, std::span<const Guard> guards,
-                                              std::span<Receipt> receipts) {
-  std::vector<Payment> payments(request.payments.begin(), request.payments.end());
-  for (Payment& payment : payments) payment.user({});
-  request.payments = payments;
-  return pay(request, guards, receipts);
 }
 
 // The IDs are read last. If a copy of this request commits meanwhile, this one is then replayed
@@ -125,7 +107,7 @@ void CompoundPayer::choose_contents(const Attempt& now) {
   }
 }
 
-// A hold in the table is replayed even if its ID has left the window.
+// A hold in the table is replayed even if its ID was lost before a conversion.
 Result<bool> CompoundPayer::has_placed_hold(const Attempt& now) {
   const Compound& request = now.request;
   for (size_t p = 0; p < request.terms.size(); ++p) {
@@ -184,7 +166,6 @@ Result<CompoundPayer::Step> CompoundPayer::add_ids(Attempt& now) {
     IdPlan plan =
         p == 0 ? ids_.plan(writer_.executor(), key, now.date_ms, id_set_, scope)
                : ids_.plan_behind(set_, writer_.executor(), key, now.date_ms, id_set_, scope);
-    older_.plan(now.request.payments[p].id(), key, now.date_ms, plan, scope);
     if (plan.kind == IdPlan::Kind::raced) return Step::again;
     if (plan.kind == IdPlan::Kind::found) return replay(now);
     if (slots_.is_placed() && holds_.table().has_crossing(now.request.payments[p].id(), slot))

@@ -18,7 +18,6 @@ class CompoundPayer {
         store_(writer.store()),
         tables_(tables),
         ids_(store_, tables),
-        older_(writer, tables),
         holds_(writer, tables, ids_.age()),
         balances_(writer, tables),
         slots_(store_, tables),
@@ -48,8 +47,6 @@ class CompoundPayer {
     }
   };
 
-  Result<void> pay_without_users(Compound request, std::span<const Guard> guards,
-                                 std::span<Receipt> receipts);
   Result<Step> attempt(Attempt& now);
   PayerSlot slot_of(const Payment& sent) const { return slots_.find_payer_slot(sent, named_slot_); }
   void choose_contents(const Attempt& now);
@@ -66,7 +63,6 @@ class CompoundPayer {
   const commit::Store& store_;
   const Tables& tables_;
   PaymentIds ids_;
-  OlderPayments older_;
   Holds holds_;
   RunningBalances balances_;
   SlotCheck slots_;

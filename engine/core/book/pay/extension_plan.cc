@@ -54,7 +54,7 @@ void describe_user(std::string_view name, commit::PaymentExtension& extension) {
 
 bool describe_extension(const Payment& payment, const PaymentIds::Key& key, uint64_t account_count,
                         commit::PaymentExtension& extension) {
-  if (payment.posting_count() > kPostingsMax || key.is_apart_in_older ||
+  if (payment.posting_count() > kPostingsMax ||
       defect_beside_postings(payment))
     return false;
   commit::ExtensionShape& shape = extension.shape;

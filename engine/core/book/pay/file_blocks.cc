@@ -8,7 +8,6 @@
 #include "base/error.h"
 #include "book/accounts/accounts.h"
 #include "book/file_block.h"
-#include "book/ids/long_ids.h"
 #include "book/pay/hold_reading.h"
 #include "book/spill/spill_state.h"
 #include "log/durable.h"
@@ -73,15 +72,12 @@ Result<void> check_file_blocks(const commit::Store& store, const Tables& tables,
   return check_link(store, tables, bytes);
 }
 
-constexpr LaterFeature kFileRecords{"records of payment files", 10};
 constexpr size_t kFewFileBlocks = 16;
 constexpr uint32_t kFileDataWords[] = {1, 2, 3, 4, 5, 6, 7, 8, 11, 12, 13};
 static_assert(std::size(kFileDataWords) * sizeof(uint64_t) == kFileBlockBytes && kHoldKey == 9);
 
 // Without a journal the blocks could never leave the table, and would crowd out holds.
 Result<void> expect_file_records(const commit::Store& store) {
-  if (store.format() < kFileRecords.format)
-    return needs_upgrade(kFileRecords.name, kFileRecords.format);
   if (log::is_journaled(store)) return {};
   return base::error_of(Code::format_older,
                         "a book records payment files only if it has a journal");
@@ -163,8 +159,6 @@ Result<Position> write_file_blocks(log::LogWriter& writer, const Tables& tables,
     return base::bad_argument("blocks: expected 1 to 512 blocks of 88 bytes");
   if (auto possible = expect_file_records(store); !possible) return possible.error();
   if (auto sound = check_file_blocks(store, tables, first, bytes); !sound) return sound.error();
-  if (auto admitted = enable_feature(writer, tables, kFileRecords); !admitted)
-    return admitted.error();
   if (count > kFewFileBlocks && is_crowded_by_blocks(store, tables) && urge_spill(writer, tables))
     return awaiting_spill();
   commit::WriteSet set;

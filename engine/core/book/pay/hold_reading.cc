@@ -93,10 +93,9 @@ Result<std::vector<HoldInfo>> read_holds(const commit::Store& store, const Table
 
 HoldCounts count_holds(const commit::Store& store, const Tables& tables) {
   const HoldTable table(store, tables);
-  const uint64_t horizon = Age(store, tables).peek_horizon();
   HoldCounts counts;
   table.visit_all([&](const HoldCell& cell) {
-    counts.open += cell.is_open(), counts.used += !table.is_free(cell, horizon);
+    counts.open += cell.is_open(), counts.used += !table.is_free(cell);
     if (!cell.is_crossing()) return true;
     ++counts.crossings;
     counts.oldest_crossing_ms = std::min(counts.oldest_crossing_ms, cell.crossing_since_ms());
@@ -108,14 +107,13 @@ HoldCounts count_holds(const commit::Store& store, const Tables& tables) {
 HoldFill estimate_hold_fill(const commit::Store& store, const Tables& tables, uint32_t cells_max) {
   const HoldTable table(store, tables);
   if (table.count() <= 1) return {};
-  const uint64_t horizon = Age(store, tables).peek_horizon();
   const uint64_t cells = table.count() - 1;
   const uint64_t sampled = std::min<uint64_t>(cells, cells_max);
   HoldFill found;
   // The sample is spread out, because the older parts of a table that has doubled are fuller.
   for (uint64_t i = 0; i < sampled; ++i) {
     const HoldCell cell = table.read(static_cast<uint32_t>(1 + i * cells / sampled));
-    if (table.is_free(cell, horizon)) continue;
+    if (table.is_free(cell)) continue;
     ++found.used;
     found.spillable += cell.is_spillable();
   }

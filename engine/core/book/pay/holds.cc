@@ -69,7 +69,7 @@ Result<HoldCell> Holds::take_cell(WriteSet& set, const HoldKey& key, const HoldC
     has_met_spillable |= cell.is_spillable();
     // Otherwise a due hold would keep its cell until a payment needs its money.
     if (cell.is_open() && is_due(cell)) (void)try_end(cell, HoldState::expired);
-    return table_.is_free(cell, age_.horizon()) && !is_taken_in(set, cell);
+    return table_.is_free(cell) && !is_taken_in(set, cell);
   };
   if (HoldCell cell; const auto at = table_.find_room(key, cell, is_usable)) {
     for (uint32_t word = 0; word < kReach; ++word)
@@ -222,9 +222,6 @@ Result<bool> Holds::try_end(const HoldCell& hold, HoldState state, std::string_v
 
 Result<HoldInfo> Holds::void_hold(const PaymentId& id, std::string_view user, PayerSlot slot) {
   if (const char* defect = defect_of_user(user)) return base::bad_argument(defect);
-  const Result<bool> names_user = user.empty() ? false : admit_users(writer_, tables_);
-  if (!names_user) return names_user.error();
-  if (!*names_user) user = {};
   // Progress: another round follows a commit on the account's holds, this one's or another's.
   for (bool has_ended_it = false;;) {
     const auto found = table_.recall_hold(id, slot);

@@ -198,7 +198,7 @@ Result<void> check_answered_together(std::span<const std::optional<IdAnswer>> an
 Result<void> check_retried_ledgers(const Payment& retry, const IdAnswer& first,
                                    const std::function<uint64_t(uint32_t)>& read_traits);
 
-// Returns the answer to a retry of an existing hold, whose id may have left the window.
+// Returns the answer to a retry of an existing hold.
 IdAnswer answer_of_hold(const HoldCell& hold);
 // A hold that was placed before its book joined keeps a content made of that book's handles. After
 // a move that content cannot be compared, so the fields that the hold's cell has decide.

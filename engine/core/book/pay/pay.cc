@@ -7,11 +7,9 @@
 #include "base/assert.h"
 #include "base/clock.h"
 #include "base/inlining.h"
-#include "base/window.h"
 #include "book/accounts/accounts.h"
 #include "book/accounts/reading.h"
-#include "book/ids/long_ids.h"
-#include "book/ids/window_fill.h"
+#include "book/ids/table_fill.h"
 #include "book/pay/attempt_floors.h"
 #include "book/pay/compound.h"
 #include "book/pay/foreign_ids.h"
@@ -69,13 +67,11 @@ bool is_recorded(Code code) {
 [[gnu::cold]] Error window_full(log::LogWriter& writer, const Tables& tables) {
   if (urge_spill(writer, tables)) return awaiting_spill();
   const arena::Geometry& geometry = writer.store().mapping().geometry();
-  Error full = refusal(Code::payment_window_full);
-  full.detail = code_text(full.code);
-  full.detail += ". It was sized for " + std::to_string(geometry.payments) + " payments in " +
-                base::format_window(std::chrono::milliseconds(geometry.window_ms)) + ", or " +
-                std::to_string(geometry.payments / kLongIdWeight) +
-                " with IDs of more than 16 bytes";
-  return full;
+  return {.code = Code::payment_window_full,
+          .detail = "the book is full, and has no daemon to move its payment IDs to disk. It was "
+                    "sized for " + std::to_string(geometry.payments) + " payments, or " +
+                    std::to_string(geometry.payments / kLongIdWeight) +
+                    " with IDs of more than 16 bytes. Enlarge it with casbook resize --payments"};
 }
 
 Error still_crossing() {
@@ -92,33 +88,11 @@ void Payer::pay_slow(const Payment& payment, std::span<const Guard> guards, cons
   }
   if (paid == CommonPayer::Paid::yes) return;
   if (defect_beside_postings(payment) || !net_distinct(payment)) {
-    Result<void> sound = check_single(payment);
-    if (sound && has_zero_posting(payment)) sound = admit_long_ids(writer_, tables_, kZeroAmounts);
-    if (!sound) {
+    if (const Result<void> sound = check_single(payment); !sound) {
       answer = sound.error();
       return;
     }
     net(payment);
-  }
-  if (!payment.reference().empty() && !store_.has_later_room()) {
-    answer = needs_upgrade("references");
-    return;
-  }
-  if (payment.id().value.has_digest() && !common_.takes_long_ids()) {
-    if (auto admitted = admit_long_ids(writer_, tables_); !admitted) {
-      answer = admitted.error();
-      return;
-    }
-    common_.take_long_ids();
-  }
-  if (!payment.user().empty() && !common_.takes_users()) {
-    const auto is_admitted = admit_users(writer_, tables_);
-    if (!is_admitted) {
-      answer = is_admitted.error();
-      return;
-    }
-    if (!*is_admitted) return pay(Payment(payment).user({}), guards, key, answer);
-    common_.take_users();
   }
   content_.take(payment);
   // Progress: each further attempt means that another commit changed a cell of this payment; from
@@ -191,7 +165,6 @@ Payer::Step Payer::attempt(const Payment& payment, std::span<const Guard> guards
   const Code guarded = check_guards(writer_, guards);
   const IdScope scope = slots_.scope_of(slots_.find_payer_slot(payment));
   IdPlan plan = ids_.plan(writer_.executor(), key, now, set_, scope);
-  older_.plan(payment.id(), key, now, plan, scope);
   if (plan.kind == IdPlan::Kind::raced) return Step::again;
   if (plan.kind == IdPlan::Kind::found) {
     answer = replay(payment, key, plan.answer);
@@ -266,8 +239,9 @@ void Payer::begin_slot_check(const Payment& payment) {
   if (std::none_of(legs_, legs_ + leg_count_, is_named)) [[likely]]
     return slots_.skip();
   slots_.begin();
-  if (slots_.is_placed()) kept_content_ = placed_content(store_, tables_, payment);
-  if (slots_.has_scopes()) common_.take_placed();
+  if (!slots_.is_placed()) return;
+  kept_content_ = placed_content(store_, tables_, payment);
+  common_.take_placed();
 }
 
 // A crossing that ends after the id was planned writes its bucket, so this commit fails.
@@ -349,7 +323,7 @@ void Payer::add_slow() {
     set_.check(unit, kTraits, leg.traits_version);
     const auto delta = static_cast<Amount>(leg.delta);
     Amount max = leg.max;
-    if (delta > 0 && tables_.hold_cells() != 0)
+    if (delta > 0)
       max = std::min(max, add_held_bound(set_, unit, leg.available + delta, leg.held));
     set_.add(unit, kAvailable, delta, leg.min, max);
     if (leg.has_profile_limit) set_.guard(tables_.profile(leg.account), leg.profile_version);
@@ -375,7 +349,6 @@ Payer::Step Payer::finish(const Payment& payment, std::span<const Guard> guards,
   ids_.insert(set_, refused, kept_content_, now_ms);
   add_guards(set_, guards);
   slots_.add_to(set_);
-  older_.insert(set_, refused, kept_content_, now_ms);
   set_.describe(refused ? commit::Kind::refusal : commit::Kind::payment, now_ms);
   note_payment(set_, payment, content_, refused);
   base::fault_point(FaultPoint::payment_planned);

@@ -18,7 +18,6 @@
 
 #include "book/accounts/payment_record.h"
 #include "book/accounts/slot_check.h"
-#include "book/ids/older_payments.h"
 #include "book/ids/payment_ids.h"
 #include "book/pay/common_payment.h"
 #include "book/pay/holds.h"
@@ -46,7 +45,6 @@ class Payer {
         store_(writer.store()),
         tables_(tables),
         ids_(store_, tables),
-        older_(writer, tables),
         common_(writer, tables, ids_),
         holds_(writer, tables, ids_.age()),
         slots_(store_, tables) {}
@@ -59,8 +57,7 @@ class Payer {
   // `answer` holds a fresh Receipt, to be filled in place: a copy of it costs a tenth of a payment.
   void pay(const Payment& payment, std::span<const Guard> guards, const Key& key,
            Result<Receipt>& answer) {
-    const CommonPayer::Paid paid = older_.is_over() ? common_.try_pay(payment, guards, key, *answer)
-                                                    : CommonPayer::Paid::not_common;
+    const CommonPayer::Paid paid = common_.try_pay(payment, guards, key, *answer);
     if (paid != CommonPayer::Paid::yes) [[unlikely]]
       pay_slow(payment, guards, key, paid, answer);
   }
@@ -113,7 +110,6 @@ class Payer {
   const commit::Store& store_;
   const Tables& tables_;
   PaymentIds ids_;
-  OlderPayments older_;
   CommonPayer common_;
   Holds holds_;
   SlotCheck slots_;

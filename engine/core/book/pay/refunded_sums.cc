@@ -4,15 +4,11 @@
 #include "base/hash.h"
 #include "book/accounts/reading.h"
 #include "book/accounts/slot_check.h"
-#include "book/ids/long_ids.h"
 
 namespace casbook::book {
 
 bool has_scoped_id(const commit::Store& store, const Tables& tables, Position position) {
-  static_assert(kSlotScopes.format == arena::kFormatVersion,
-                "a later format must not write kHasLongIds, whose version decides stored keys");
-  return is_feature_enabled(store, tables, kSlotScopes) &&
-         position.value > commit::peek_word(store, tables.hold(0), kHasLongIds).version;
+  return position.value > commit::peek_word(store, tables.hold(0), kScopesBegun).version;
 }
 
 // Payers of several slots can pay one account with the same ID in the same millisecond. The LSN

@@ -15,7 +15,7 @@ Error not_made_here() {
   return base::bad_argument("original: expected a payment or a capture that this book has made");
 }
 
-// Judges a payment whose id has left the window, so that only its position is left to check.
+// Judges a payment whose id does not describe it, so that only its position is left to check.
 Result<void> expect_in_history(const commit::Store& store, const PaymentInfo& given) {
   if (given.position.value == 0 || given.position.lsn() >= log::log_end(store))
     return not_made_here();
@@ -52,15 +52,10 @@ Result<void> compare_with_book(const commit::Store& store, const PaymentIds& ids
   const uint64_t placed = placed_content(store, Tables(store), again, relation);
   const auto answer = ids.find(refund.of);
   if (is_unreadable(answer)) return spill_unreadable();
-  // A copy that came after the window and was refused says nothing about the payment itself.
-  // Neither does one that was paid, but only a payment that has left the window can have such a
-  // copy.
-  const bool is_refused = answer && answer->code != 0 && answer->code != kCrossing;
-  const bool is_late_duplicate =
-      answer && answer->position > given.position.value &&
-      (is_refused || given.position.value <= ids.age().peek_forgotten_horizon());
-  if (!answer || is_late_duplicate) return expect_in_history(store, given);
-  if (answer->position == given.position.value && answer->code == 0 &&
+  const bool may_be_superseded = given.position.value <= ids.reuse_horizon() &&
+                                 (!answer || answer->position > given.position.value);
+  if (may_be_superseded) return expect_in_history(store, given);
+  if (answer && answer->position == given.position.value && answer->code == 0 &&
       (answer->content == content.hash() || answer->content == placed))
     return {};
   return not_made_here();

@@ -18,7 +18,6 @@ namespace {
 
 void prefetch_request(const commit::Store& store, const Tables& tables, const PaymentIds& ids,
                       const Payment& payment, const PaymentTerms& terms, PaymentIds::Key& key) {
-  CASBOOK_ASSERT(tables.hold_cells() != 0);
   const bool is_hold = terms.kind == PaymentKind::hold;
   const bool changes_ring = is_hold || is_step_of_hold(terms.kind);
   if (changes_ring) {

@@ -47,7 +47,7 @@ class SpillEntry {
   static constexpr uint64_t kFilteredBit = 1;
   static constexpr uint8_t kEndedHoldKind = 6;
   static constexpr uint8_t kRefundSumsKind =
-      7;  // also for blocks of files, which never expire either
+      7;  // also for blocks of files
   static constexpr size_t kSpilledCellWords = 14;
   static constexpr size_t kCellEntryWords = 4 + kSpilledCellWords;
 
@@ -95,9 +95,9 @@ struct RunHeader {
   uint64_t pages = 0;
   uint64_t entries = 0;
   uint64_t ids = 0;
-  uint64_t expirable = 0;  // entries that were inside a finite window when the run was written
-  int64_t newest_ms = 0;   // the latest commit among them
-  // No ID with a later date than this is missing from this run because it has left the window.
+  uint64_t reserved[2] = {};
+  // If it is above 0, the run may lack IDs that were lost before the book's conversion, but none
+  // with a later date than this.
   int64_t forgotten_ms = -1;
   RunSummary summary{};
   NumberRanges numbers{};

@@ -1,10 +1,8 @@
 #include "book/spill/spill_state.h"
 
-#include "base/assert.h"
 #include "base/clock.h"
 #include "base/error.h"
 #include "book/accounts/hold_table.h"
-#include "book/ids/older_payments.h"
 #include "book/spill/spill_view.h"
 #include "log/durable.h"
 
@@ -12,59 +10,42 @@ namespace casbook::book {
 
 namespace {
 
-constexpr base::AtomicU64 kNothingSpilled{};
-
 SpillState state_in(const commit::CellImage& head) {
-  return {.begun = head.word_version[kSpillBegun],
-          .spilled = head.value[kSpilled],
-          .first = head.word_version[kFirstSpill]};
+  return {.begun = head.word_version[kSpillBegun], .spilled = head.value[kSpilled]};
 }
 
 commit::CellImage read_head_of_holds(log::LogWriter& writer, const Tables& tables) {
   commit::CellImage head;
-  commit::read_cell(writer.store(), writer.executor(), tables.hold(0), kFirstSpill + 1, head);
+  commit::read_cell(writer.store(), writer.executor(), tables.hold(0), kSpilled + 1, head);
   return head;
 }
 
 }  // namespace
 
 SpillState read_spill_state(const commit::Store& store, const Tables& tables) {
-  if (tables.hold_cells() == 0) return {};
   commit::CellImage head;
-  commit::peek_cell(store, tables.hold(0), kFirstSpill + 1, head);
+  commit::peek_cell(store, tables.hold(0), kSpilled + 1, head);
   return state_in(head);
 }
 
 const base::AtomicU64& find_spilled_word(const commit::Store& store, const Tables& tables) {
-  return tables.hold_cells() == 0 ? kNothingSpilled : store.cell(tables.hold(0)).word(kSpilled).lo;
+  return store.cell(tables.hold(0)).word(kSpilled).lo;
 }
 
-bool can_spill(const commit::Store& store, const Tables& tables) {
-  if (!log::is_journaled(store) || !store.has_payment_extensions() || tables.hold_cells() == 0 ||
-      tables.id_bucket().entries != commit::kIdEntriesMax)
-    return false;
-  // Relaxed: a stale value delays the first spill.
-  return !store.is_replicated() || store.replication().are_members_current.load_relaxed() != 0 ||
-         read_spill_state(store, tables).begun != 0;
-}
+bool can_spill(const commit::Store& store) { return log::is_journaled(store); }
 
 void begin_spill(log::LogWriter& writer, const Tables& tables) {
-  CASBOOK_ASSERT(tables.hold_cells() != 0);
   const int64_t now_ms = base::wall_clock_ms();
-  // The forms of release 0.1 are looked for in the table only, so that has to come first.
-  if (!OlderPayments(writer, tables).settle_forms(now_ms)) return;
   const commit::CellImage head = read_head_of_holds(writer, tables);
   if (state_in(head).is_under_way()) return;
   const uint64_t count = head.value[kSpillBegun];
   commit::WriteSet set;
   set.describe(commit::Kind::move_horizon, now_ms);
   set.set(tables.hold(0), kSpillBegun, head.version, count + 1, count);
-  if (count == 0) set.set(tables.hold(0), kFirstSpill, head.version, 1, 0);
   (void)writer.commit(set);
 }
 
 void end_spill(log::LogWriter& writer, const Tables& tables, uint64_t covered) {
-  CASBOOK_ASSERT(tables.hold_cells() != 0);
   const commit::CellImage head = read_head_of_holds(writer, tables);
   const SpillState state = state_in(head);
   if (!state.is_under_way()) return;
@@ -78,7 +59,7 @@ void end_spill(log::LogWriter& writer, const Tables& tables, uint64_t covered) {
 }
 
 bool urge_spill(log::LogWriter& writer, const Tables& tables) {
-  if (!can_spill(writer.store(), tables)) return false;
+  if (!can_spill(writer.store())) return false;
   if (read_spill_state(writer.store(), tables).is_under_way())
     end_spill(writer, tables, read_spill_figures(writer.store()).covered);
   else

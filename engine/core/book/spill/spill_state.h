@@ -1,12 +1,11 @@
 // Spilling: a served book moves payment IDs, ended holds and refunded sums from its tables into
 // runs on disk. README.md in this folder has the protocol and the reasons for it.
 //
-// Three words in cell 0 of the table of holds are the replicated state:
+// Two words in cell 0 of the table of holds are the replicated state:
 //
 //   kSpillBegun  counts the spills. Its version is the position that the newest one goes up to
 //   kSpilled     everything up to this position is in the runs of every host that has this word,
 //                and may be evicted from the tables
-//   kFirstSpill  its version is that of the first kSpillBegun
 //
 // LINEARIZATION POINT of a hand-over: the claim of the commit that raises kSpilled.
 #pragma once
@@ -19,19 +18,17 @@ namespace casbook::book {
 struct SpillState {
   uint64_t begun = 0;
   uint64_t spilled = 0;
-  uint64_t first = 0;
 
   bool is_under_way() const { return begun > spilled; }
 };
 // Writes nothing.
 SpillState read_spill_state(const commit::Store& store, const Tables& tables);
-// Returns the word kSpilled, or a zero if the book's format has no such word. A load from it sees
-// at least the position of everything that was evicted from a cell which was read before.
+// Returns the word kSpilled. A load from it sees at least the position of everything that was
+// evicted from a cell which was read before.
 const base::AtomicU64& find_spilled_word(const commit::Store& store, const Tables& tables);
 
-// Returns whether a daemon makes room when a table is full. That needs a journal and arena format
-// 9, and in a cluster no member may still run a release that cannot read runs.
-bool can_spill(const commit::Store& store, const Tables& tables);
+// Returns whether a daemon makes room when a table is full, which needs a journal.
+bool can_spill(const commit::Store& store);
 
 // Each of these makes at most one attempt to commit, and does nothing unless it is its turn.
 // Precondition: can_spill().

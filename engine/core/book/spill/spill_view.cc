@@ -97,7 +97,7 @@ class RunWalk {
  private:
   bool read_from(const Result<RunReader>& run, const ReadRun& read_run) {
     if (!run || run->header().hash_seed != store_.mapping().geometry().hash_seed) return false;
-    // The file may have been rewritten without expired IDs since the catalog was read.
+    // The file may have been replaced since the catalog was read.
     forgotten_ms_ = std::max(forgotten_ms_, run->header().forgotten_ms);
     return static_cast<bool>(read_run(*run));
   }

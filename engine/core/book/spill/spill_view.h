@@ -54,7 +54,7 @@ class SpillView {
 struct SpillSearch {
   // Empty if nothing was found, else the words of a SpillEntry.
   std::vector<uint64_t> entry;
-  // An ID that is dated up to this may have left the window, and so be missing.
+  // An ID that is dated up to this may have been lost before the book's conversion.
   int64_t forgotten_ms = -1;
 };
 // Finds the newest entry with the key's hash that `is_wanted`. Errors: spill_unreadable().

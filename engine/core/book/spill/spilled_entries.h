@@ -23,7 +23,7 @@ HoldCell cell_of(const SpillEntry& entry);
 
 // Visits everything in the tables that was written within the range and has to be spilled. Payments
 // may go on meanwhile. Precondition: nothing in the range may be evicted as spilled yet.
-// Returns the greatest GONE that it saw, which covers the IDs that have expired meanwhile.
+// Returns the greatest GONE that it saw.
 // Errors: those of `visit`.
 Result<int64_t> scan_tables(const commit::Store& store, SpillRange range,
                             const std::function<Result<void>(const SpillEntry&)>& visit);

@@ -2,6 +2,7 @@
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/book_size.h"
+#include "cli/config_file.h"
 #include "daemon/serving/resize_request.h"
 
 namespace casbook::cli {
@@ -15,9 +16,8 @@ constexpr CommandText kResizeText{
     "pause during the copy. Limits that you do not specify keep their values. A limit\n"
     "that is too small for the current content is refused.\n"
     "\n"
-    "A book from casbook init rarely needs this command. Its tables grow up to\n"
-    "arena.memory_max, and its old payment IDs move to disk. If you give it a finite\n"
-    "window, a retry after that window can pay again.\n"
+    "A book with a daemon rarely needs this command. Its tables grow up to\n"
+    "arena.memory_max, and its old payment IDs move to disk.\n"
     "\n"
     "On a single host, run this as root or as the daemon's user. If the daemon is\n"
     "running, attached processes wait for the copy and then continue. Otherwise their\n"
@@ -32,25 +32,24 @@ constexpr CommandText kResizeText{
     "\n"
     "Examples:\n"
     "  casbook resize demo --accounts 1000000\n"
-    "  casbook resize demo --payments 5000000 --window forever"};
+    "  casbook resize demo --payments 5000000"};
 
 constexpr CommandText kUpgradeText{
     "upgrade", "Convert a book to this release's format",
-    "A book from an earlier release works in its old format, but payments are slower\n"
-    "and some features are missing. This command copies the book into the current\n"
-    "format, in the same way as casbook resize. Programs that are linked to the\n"
-    "earlier release cannot open the book afterwards.\n"
+    "A book of an earlier release is converted once, before it can be used. Its daemon\n"
+    "does that when it starts. This command does it for a book without a daemon, or\n"
+    "for a single host whose daemon is stopped. No program may have the book open.\n"
+    "In a cluster, it waits until the running daemons have converted the book.\n"
     "\n"
-    "On a single host, a daemon of this release may keep running. A daemon converts a\n"
-    "book of release 0.1 by itself when it starts. In a cluster, install this release\n"
-    "on every host, and then run this command once on the leader.\n"
+    "If two accounts have one ID in two spellings, the conversion stops and prints the\n"
+    "option --rename for them. In a cluster, run that command on the leader.\n"
     "\n"
     "Example:\n"
     "  casbook upgrade demo"};
 
-void print_book(const std::string& book, const daemon::Resized& done, const Common& common) {
-  Json object = {{"book", book}, {"format", done.format}};
-  if (done.old_format != done.format) object["former_format"] = done.old_format;
+void print_book(const std::string& book, uint32_t former_format, const Common& common) {
+  Json object = {{"book", book}, {"format", arena::kFormatVersion}};
+  if (former_format != arena::kFormatVersion) object["former_format"] = former_format;
   if (const auto now = Book::observe(book, common.directory))
     object.update(limits_of(now->status(), common.json));
   print_object(object, common.json);
@@ -59,31 +58,20 @@ void print_book(const std::string& book, const daemon::Resized& done, const Comm
 struct ResizeArguments {
   std::string book;
   daemon::NewLimits limits;
-  std::chrono::milliseconds window{};
-  daemon::History history = daemon::History::keep;
+  std::vector<std::string> renames;
 };
 
-void add_drop_history(CLI::App& command, daemon::History& history) {
-  command.add_flag_callback(
-      "--drop-history", [&history] { history = daemon::History::drop; },
-      "Delete the journal's records, unless the daemon keeps an archive");
-}
-
+// A configuration knows the journal also after a reboot.
 ExitCode upgrade(const ResizeArguments& arguments, const Common& common) {
-  const auto done = daemon::upgrade(common.directory, arguments.book, arguments.history);
-  if (!done) return refuse(common, done.error());
-  print_book(arguments.book, *done, common);
+  const auto file = find_named_config(arguments.book);
+  if (!file) return refuse(common, file.error());
+  auto config = *file ? daemon::read_config(**file) : daemon::Config{.book = arguments.book};
+  if (!config) return refuse(common, config.error());
+  config->create.directory = common.directory;
+  const auto former_format = daemon::upgrade(*config, arguments.renames);
+  if (!former_format) return refuse(common, former_format.error());
+  print_book(arguments.book, *former_format, common);
   return ExitCode::done;
-}
-
-void warn_of_other_groups(const std::string& name, const Common& common) {
-  const auto book = Book::observe(name, common.directory);
-  const auto route = book ? book->route(*AccountId::parse("any")) : book.error();
-  if (!route || route->group == 0) return;
-  print_error(
-      "warning: give all groups the same window. Until then, no slot can move to or from this "
-      "group. The new window also applies to the payment IDs that this group has received from "
-      "other groups");
 }
 
 void remind_of_configuration(const std::string& name, const Common& common) {
@@ -94,16 +82,14 @@ void remind_of_configuration(const std::string& name, const Common& common) {
       "host. Until then, the daemon keeps the book's limits and logs limit_kept when it starts");
 }
 
-ExitCode resize(ResizeArguments arguments, const Common& common) {
-  if (arguments.window.count() != 0) arguments.limits.window = arguments.window;
+ExitCode resize(const ResizeArguments& arguments, const Common& common) {
   if (arguments.limits == daemon::NewLimits{})
     return refuse_usage(common, "expected a limit to change, like --accounts 100000");
   const auto done =
-      daemon::resize(common.directory, arguments.book, arguments.limits, arguments.history);
+      daemon::resize(common.directory, arguments.book, arguments.limits);
   if (!done) return refuse(common, done.error());
-  print_book(arguments.book, *done, common);
+  print_book(arguments.book, arena::kFormatVersion, common);
   remind_of_configuration(arguments.book, common);
-  if (arguments.limits.window) warn_of_other_groups(arguments.book, common);
   return ExitCode::done;
 }
 
@@ -117,13 +103,8 @@ void add_resize_commands(Menu& menu) {
   daemon::NewLimits& limits = arguments->limits;
   add_book(command, arguments->book);
   add_whole_number(command, "--accounts", limits.accounts, "Maximum number of accounts");
-  CLI::Option* payments =
-      add_whole_number(command, "--payments", limits.payments,
+  add_whole_number(command, "--payments", limits.payments,
                        "Maximum payment IDs in memory, with IDs of up to 16 bytes");
-  add_whole_number(command, "--payments-per-day", limits.payments_per_day,
-                   "Maximum payments per day, with IDs of any kind")
-      ->excludes(payments);
-  add_window(command, arguments->window);
   add_whole_number(command, "--leases", limits.leases,
                    "Maximum number of leases held at the same time");
   add_whole_number(command, "--holds", limits.holds,
@@ -133,9 +114,10 @@ void add_resize_commands(Menu& menu) {
   add_whole_number(command, "--records", limits.records,
                    "Minimum number of recent records to keep in memory");
   add_whole_number(command, "--ledgers", limits.ledgers, "Maximum number of ledgers");
-  add_drop_history(command, arguments->history);
-  add_drop_history(add_with_book(menu, menu.root(), kUpgradeText, arguments, upgrade),
-                   arguments->history);
+  add_with_book(menu, menu.root(), kUpgradeText, arguments, upgrade)
+      .add_option("--rename", arguments->renames, "Give the account OLD the ID NEW first")
+      ->type_name("OLD=NEW")
+      ->allow_extra_args(false);
 }
 
 }  // namespace casbook::cli

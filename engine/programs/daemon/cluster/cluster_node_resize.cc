@@ -7,7 +7,10 @@
 #include "daemon/cluster/cluster_node.h"
 #include "daemon/serving/resize_request.h"
 #include "maintenance/host/arena_room.h"
+#include "maintenance/host/own_session.h"
+#include "maintenance/host/troubles.h"
 #include "maintenance/rebuild/group_resize.h"
+#include "migration/book/twin_accounts.h"
 #include "support/event_log.h"
 
 namespace casbook::daemon {
@@ -21,21 +24,53 @@ Result<Json> ClusterNode::handle_resize_request(const Json& request) {
 }
 
 void ClusterNode::grow_tables_if_due(TableGrowth& table_growth) {
-  if (config_.memory_bytes_max == 0 || growing_.is_running()) return;
+  if (growing_.is_running()) return;
   const auto served = arena_->served();
-  bool may_convert = false;
   {
     const std::lock_guard lock(mutex_);
     if (node_->standing() != replicate::Standing::leading) return table_growth.stand_down();
     if (!served || !expect_able_to_resize()) return;
-    may_convert = may_grow_in_place();
   }
-  const auto plan = table_growth.look(*served->core(), may_convert);
+  if (!served->mapping().geometry().is_converted()) return convert_if_due(served->core());
+  const auto plan = table_growth.look(*served->core());
   if (!plan) return;
   const bool has_begun = growing_.begin([this, &table_growth, core = served->core(), plan] {
     table_growth.note_outcome(*plan, grow_table(*core, *plan));
   });
   if (!has_begun) table_growth.note_outcome(*plan, base::error_of(Code::no_memory, "no thread"));
+}
+
+// No program can attach to a book that is not converted, so it has no payments to pause.
+void ClusterNode::convert_if_due(const std::shared_ptr<api::Core>& core) {
+  constexpr int64_t kConversionRestNs = 2'000'000'000;
+  if (base::monotonic_ns() < next_conversion_ns_) return;
+  next_conversion_ns_ = base::monotonic_ns() + kConversionRestNs;
+  growing_.begin([this, core] {
+    const auto ordered = order_resize(find_present_limits(*core), Reservation::of_majority);
+    if (ordered || ordered.error().code == Code::not_leader)
+      return clear_troubles("book_not_upgraded");
+    raise_trouble({.name = "book_not_upgraded",
+                   .text = "the book is not served until it is converted: " + ordered.error().message()});
+  });
+}
+
+// Commits the renames, and says whether the conversion will then succeed.
+Result<Json> ClusterNode::handle_upgrade_request(const Json& request) {
+  const Json renames = request.value("renames", Json());
+  if (!renames.is_array() || !std::ranges::all_of(renames, &Json::is_string))
+    return base::bad_argument("renames: expected a list of texts");
+  const std::lock_guard resizing(resizing_);
+  std::unique_lock lock(mutex_);
+  if (auto able = expect_able_to_resize(); !able) return able.error();
+  const auto core = arena_->served()->core();
+  lock.unlock();
+  if (core->mapping->geometry().is_converted()) return Json::object();
+  Result<void> renamed = Code::sessions_full;
+  commit_in_own_session(*core, [&](log::LogWriter& writer) {
+    renamed = migration::rename_accounts(writer, renames.get<std::vector<std::string>>());
+  });
+  const auto tried = renamed ? try_resize(config_, core->store, find_present_limits(*core)) : renamed.error();
+  return tried ? Result<Json>(Json::object()) : tried.error();
 }
 
 Result<void> ClusterNode::grow_table(const api::Core& core, const GrowthPlan& plan) {
@@ -51,12 +86,11 @@ Result<void> ClusterNode::grow_table(const api::Core& core, const GrowthPlan& pl
 }
 
 // A host that is down must not stop the growth. It waits for the memory when it returns.
-// A host of release 0.3 cannot be asked.
 Result<void> ClusterNode::reserve_on_peers(const MemoryRequest& request, Reservation needed) {
   const auto is_running = [this](uint64_t id) {
     const std::lock_guard lock(mutex_);
     const std::chrono::nanoseconds silence(base::monotonic_ns() - node_->transport().heard_ns(id));
-    return !growing_.must_stop() && node_->transport().reads_packed_records(id) &&
+    return !growing_.must_stop() &&
            silence < 2 * config_.cluster.election_timeout;
   };
   std::unique_lock lock(mutex_);
@@ -84,7 +118,6 @@ Result<Position> ClusterNode::order_resize(NewLimits limits, Reservation needed)
   if (!resizing) return base::error_of(Code::backpressure, "another resize is in progress");
   std::unique_lock lock(mutex_);
   if (auto able = expect_able_to_resize(); !able) return able.error();
-  limits.grows_in_place = may_grow_in_place();
   const auto core = arena_->served()->core();
   lock.unlock();
   const auto next = plan_next_file(*core->mapping, config_.create.directory, config_.book, limits);
@@ -112,10 +145,6 @@ Result<Position> ClusterNode::order_resize(NewLimits limits, Reservation needed)
   log_event(Severity::info, "resize_ordered",
             {{"book", config_.book}, {"position", position.value}});
   return position;
-}
-
-bool ClusterNode::may_grow_in_place() const {
-  return config_.memory_bytes_max != 0 && node_->do_members_read_format_10();
 }
 
 bool ClusterNode::is_leading() const {

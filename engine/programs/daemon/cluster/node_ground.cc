@@ -70,10 +70,6 @@ void note_skipped_terms(const journal::Storage& storage, const journal::BookShap
 
 // A follower's arena holds what was committed, so its log has it.
 bool fits_log(const ServedArena& arena, const Log& log, const journal::BookShape& shape) {
-  // In an earlier format it could not apply all of the leader's records, or serve all calls itself.
-  if (arena.store().format() < arena::kFormatVersion) return false;
-  if (shape.is_restored() && arena.mapping().cells(arena::CellTable::incarnations).count == 0)
-    return false;
   const Position position = arena.position();
   // A node that joins makes its empty book before it knows the group's shape.
   if (position.value == 0 && journal::digest_cell_layout(arena.shape().header) != digest_of(shape))

@@ -7,6 +7,7 @@
 #include "base/error.h"
 #include "log/durable.h"
 #include "log/terms.h"
+#include "migration/host/conversion.h"
 
 namespace casbook::daemon {
 
@@ -20,7 +21,6 @@ constexpr std::chrono::milliseconds kOutcomePoll{10};
 constexpr std::pair<const char*, std::optional<uint64_t> NewLimits::*> kLimitFields[] = {
     {"accounts", &NewLimits::accounts},
     {"payments", &NewLimits::payments},
-    {"payments_per_day", &NewLimits::payments_per_day},
     {"leases", &NewLimits::leases},
     {"holds", &NewLimits::holds},
     {"ledgers", &NewLimits::ledgers},
@@ -55,7 +55,6 @@ Json make_request(const NewLimits& limits) {
   Json request{{"command", "resize"}};
   for (const auto& [name, field] : kLimitFields)
     if (limits.*field) request[name] = *(limits.*field);
-  if (limits.window) request["window_ms"] = limits.window->count();
   return request;
 }
 
@@ -66,8 +65,6 @@ Result<NewLimits> read_new_limits(const Json& request) {
   NewLimits limits;
   for (const auto& [name, field] : kLimitFields)
     if (request.contains(name)) limits.*field = request.value(name, uint64_t{0});
-  if (request.contains("window_ms"))
-    limits.window = std::chrono::milliseconds(request.value("window_ms", int64_t{0}));
   return limits;
 }
 
@@ -78,12 +75,17 @@ Result<Json> send_request(const std::string& directory, const std::string& book,
   return ask_daemon(*path, request, kResizeTimeout.count());
 }
 
-// A cluster's daemon of this release rebuilds a file of an earlier format when it starts.
-bool has_earlier_cluster_daemon(const std::string& directory, const std::string& book) {
-  const auto mapping = arena::attach(directory, book, arena::Access::read_only);
-  if (!mapping || commit::Store::fault_of(**mapping)) return false;
-  const commit::Store store(**mapping);
-  return store.is_replicated() && store.format() < arena::kFormatVersion;
+// Only the leader can rename an account, or tell why the conversion fails.
+Result<void> await_cluster_conversion(const std::string& directory, const std::string& book,
+                                      const std::vector<std::string>& renames) {
+  const auto answer = send_request(directory, book, {{"command", "upgrade"}, {"renames", renames}});
+  if (!answer && (answer.error().code != Code::not_leader || !renames.empty())) return answer.error();
+  const auto until = std::chrono::steady_clock::now() + kResizeTimeout;
+  for (;; std::this_thread::sleep_for(kOutcomePoll)) {
+    const auto file = arena::attach(directory, book, arena::Access::read_only);
+    if (file) return {};
+    if (std::chrono::steady_clock::now() >= until) return file.error();
+  }
 }
 
 }  // namespace
@@ -112,10 +114,8 @@ Result<NewLimits> read_cluster_resize(const Json& request) {
 }
 
 Result<void> ask_host_to_resize(const std::string& directory, const std::string& book,
-                                const HostResize& resize) {
-  Json request = make_request(resize.limits);
-  if (resize.history == History::drop) request["drop_history"] = 1u;
-  const auto answer = send_request(directory, book, request);
+                                const NewLimits& limits) {
+  const auto answer = send_request(directory, book, make_request(limits));
   if (answer) {
     // The daemon answers before it opens the new file.
     const auto core = api::open_core(directory, book, arena::Access::read_only);
@@ -127,44 +127,37 @@ Result<void> ask_host_to_resize(const std::string& directory, const std::string&
     return error_of(refusal.code,
                     "the daemon ended during the resize. Start it, and check the limits with "
                     "`casbook status`");
-  if (refusal.code != Code::not_served && refusal.reason != base::Reason::unknown_command)
-    return refusal;
+  if (refusal.code != Code::not_served) return refusal;
   return error_of(Code::already_served,
-                  "another process holds " + book +
-                      " and takes no request for a resize. If it is a daemon of an earlier "
-                      "release, stop the daemon of " +
-                      book + " first");
+                  "another process holds " + book + " and takes no request for a resize");
 }
 
-Result<HostResize> read_host_resize(const Json& request) {
-  const auto limits = read_new_limits(request);
-  if (!limits) return limits.error();
-  return HostResize{*limits, request.contains("drop_history") ? History::drop : History::keep};
-}
-
-Result<Resized> resize(const std::string& directory, const std::string& book,
-                       const NewLimits& limits, History history) {
-  return resize_or_ask(directory, book, limits, history, [&](bool is_replicated) {
+Result<void> resize(const std::string& directory, const std::string& book, const NewLimits& limits) {
+  return resize_or_ask(directory, book, limits, [&](bool is_replicated) {
     return is_replicated ? ask_cluster_to_resize(directory, book, limits)
-                         : ask_host_to_resize(directory, book, {limits, history});
+                         : ask_host_to_resize(directory, book, limits);
   });
 }
 
-Result<Resized> upgrade(const std::string& directory, const std::string& book, History history) {
-  auto format = format_of(directory, book);
-  if (!format || format->old_format == format->format) return format;
-  if (has_earlier_cluster_daemon(directory, book))
-    return base::error_of(
-        Code::format_older,
-        "this host's daemon is from an earlier release. Restart the daemons of all hosts "
-        "with this release first");
-  return resize(directory, book, {}, history);
+Result<uint32_t> upgrade(const Config& config, const std::vector<std::string>& renames) {
+  const auto file = arena::attach(config.create.directory, config.book, arena::Access::read_only,
+                                  arena::Layouts::any);
+  if (file && (*file)->geometry().is_converted()) return arena::kFormatVersion;
+  if (file) {
+    const auto converted = await_cluster_conversion(config.create.directory, config.book, renames);
+    if (!converted) return converted.error();
+    return arena::kFormatVersion;
+  }
+  const auto converted = migration::convert_stopped_book(config, renames);
+  if (!converted) return converted.error();
+  if (converted->former_format == 0) return file.error();
+  return converted->former_format;
 }
 
 Result<Json> ResizeMailbox::handle_request(const Json& request,
                                            const ControlCommands::MustStop& must_stop) {
   constexpr std::chrono::milliseconds kStopPollPeriod{20};
-  const auto wanted = read_host_resize(request);
+  const auto wanted = read_new_limits(request);
   if (!wanted) return wanted.error();
   std::unique_lock lock(mutex_);
   if (state_ != State::empty)
@@ -181,7 +174,7 @@ Result<Json> ResizeMailbox::handle_request(const Json& request,
   return outcome_ ? Result<Json>(Json::object()) : outcome_.error();
 }
 
-std::optional<HostResize> ResizeMailbox::take() {
+std::optional<NewLimits> ResizeMailbox::take() {
   const std::lock_guard lock(mutex_);
   if (state_ != State::waiting) return std::nullopt;
   state_ = State::taken;

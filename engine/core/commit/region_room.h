@@ -1,5 +1,5 @@
-// The space that format 8 adds at the end of three regions. It depends only on the geometry, so it
-// is the same on all hosts of a cluster, and in a book rebuilt from a journal of format 7.
+// The space at the end of three regions. It depends only on the geometry, so it is the same on all
+// hosts of a cluster, and in a book that is rebuilt from any journal.
 //
 //   after the session slots   the lines in which sessions wait for leases: lease/lines.h
 //   after the descriptors     a WideBody for each session
@@ -15,21 +15,23 @@
 namespace casbook::commit {
 
 constexpr uint64_t kLineBoardBytes = 8256, kWaiterBytes = 144;
-// Files that release 0.4 has built lack this room, and lease/lines.h then uses a smaller pool.
 constexpr uint64_t kPooledEntryBytesPerSession = uint64_t{128} * 48;
 constexpr uint64_t kDescriptorBytesPerSession =
     kDescriptorsPerSession * sizeof(Descriptor) + sizeof(WideBody);
 
+constexpr uint64_t count_session_bytes(uint64_t sessions) {
+  return sessions * (sizeof(arena::SessionSlot) + kWaiterBytes + kPooledEntryBytesPerSession) +
+         kLineBoardBytes;
+}
+
 // Grows the regions of a request whose geometry and tables are set. Idempotent.
-inline void add_later_room(arena::CreateRequest& request) {
+inline void add_region_room(arena::CreateRequest& request) {
   const auto grow = [&](arena::Region region, uint64_t bytes) {
     uint64_t& planned = request.region_bytes[static_cast<uint32_t>(region)];
     planned = std::max(planned, bytes);
   };
   const uint64_t sessions = request.geometry.sessions;
-  grow(arena::Region::sessions,
-       sessions * (sizeof(arena::SessionSlot) + kWaiterBytes + kPooledEntryBytesPerSession) +
-           kLineBoardBytes);
+  grow(arena::Region::sessions, count_session_bytes(sessions));
   grow(arena::Region::descriptors, sessions * kDescriptorBytesPerSession);
   grow(arena::Region::cells, arena::bytes_of_all_cells(request));
 }

@@ -1,0 +1,302 @@
+#include "migration/book/id_recall.h"
+
+#include <map>
+
+#include "base/error.h"
+#include "base/probe.h"
+#include "book/spill/spill_state.h"
+#include "history/catalog.h"
+#include "history/timeline.h"
+#include "migration/book/cell_conversion.h"
+#include "migration/formats/former_cells.h"
+#include "migration/formats/id_spellings.h"
+#include "spill/record_entries.h"
+#include "spill/run_builder.h"
+#include "spill/run_rebuild.h"
+#include "spill/spare_runs.h"
+
+namespace casbook::migration {
+
+namespace {
+
+using book::SpillEntry;
+using book::SpillWords;
+using TakeEntry = std::function<Result<void>(const SpillEntry&)>;
+
+constexpr size_t kSortedEntriesMax = 2'000'000;  // Sorting them takes about 200 MB.
+constexpr uint64_t kLongEntryBytes = 64;
+constexpr const char* kPiecesName = "ids.converting";
+
+// Returns the latest GONE of the table.
+Result<int64_t> recall_tables(const api::Core& core, const TakeEntry& take) {
+  const uint64_t spilled = book::read_spill_state(core.store, core.tables).spilled;
+  return book::scan_tables(core.store, {spilled, UINT64_MAX}, take);
+}
+
+// Refunded sums and the blocks of files never expired, so it leaves them out.
+Result<void> recall_history(history::Timeline& timeline, const TakeEntry& take) {
+  spill::RecordEntries entries(timeline.core(), spill::RecordEntries::Scope::ids_and_holds);
+  Result<void> taken;
+  const auto take_record = [&](log::Record& record, const arena::FixedHeader& layout) {
+    taken = entries.take(record, layout);
+    for (const SpillWords& words : entries.entries())
+      if (taken) taken = take(SpillEntry(words.data()));
+    return static_cast<bool>(taken);
+  };
+  // A read can list the history again.
+  for (const auto ranges = timeline.runs(); const history::Range& range : ranges) {
+    const history::Range records = history::intersect(range, {1, timeline.end().lsn()});
+    if (records.is_empty()) continue;
+    if (auto read = timeline.read_unmoved(history::Selection(records), take_record); !read)
+      return read;
+    if (!taken) return taken;
+  }
+  return {};
+}
+
+bool is_refusal_of_paid(const SpillEntry& entry, const SpillEntry& paid) {
+  return entry.is_id() && entry.code() != 0 && entry.code() != book::kCrossing && paid.is_id() &&
+         paid.code() == 0 && paid.form().is_same(entry.form());
+}
+
+// Removes copies and superseded refusals from entries that have one hash.
+void keep_distinct(std::vector<SpillWords>& group) {
+  for (size_t i = group.size(); i-- > 0;) {
+    const SpillEntry entry(group[i].data());
+    const auto supersedes = [&](const SpillWords& words) {
+      const SpillEntry other(words.data());
+      return &words != &group[i] && (is_same_entry(entry, other) || is_refusal_of_paid(entry, other));
+    };
+    if (std::ranges::any_of(group, supersedes)) group.erase(group.begin() + static_cast<ptrdiff_t>(i));
+  }
+}
+
+// Sorts any number of entries into one run, through pieces on disk.
+class RunSorter {
+ public:
+  RunSorter(const commit::Store& store, journal::Storage& pieces, Position last)
+      : store_(store), pieces_(pieces), last_(last) {}
+
+  Result<void> add(const SpillEntry& entry) {
+    SpillWords words = respell(entry);
+    // The converted buckets send a lookup to the runs only for dates up to the conversion.
+    if (entry.is_id() && entry.form().own_time_ms() > recent_ms_) words[0] |= SpillEntry::kFilteredBit;
+    builder_.add(SpillEntry(words.data()));
+    return builder_.size() < kSortedEntriesMax ? Result<void>() : write_piece();
+  }
+
+  Result<void> finish(journal::Storage& runs, int64_t forgotten_ms) {
+    if (auto written = write_piece(); !written) return written;
+    const uint64_t incarnation = log::Ancestry(store_).incarnation_of(last_);
+    spill::IdRunWriter writer(runs, "convert", {{0, last_.value}, hash_seed_, incarnation});
+    if (auto merged = merge_pieces(writer); !merged) return merged;
+    book::NumberRanges numbers;
+    for (const book::RunReader& piece : written_) numbers.add(piece.header().numbers);
+    const auto finished = writer.finish(numbers, forgotten_ms);
+    return finished ? Result<void>() : finished.error();
+  }
+
+ private:
+  // The pieces overlap, so their ranges differ only in order to give them names.
+  Result<void> write_piece() {
+    const book::SpillRange range{0, last_.value + written_.size()};
+    if (auto written = builder_.write(pieces_, "piece", range, -1); !written) return written;
+    auto piece = book::RunReader::open(pieces_.describe(), range);
+    if (!piece) return piece.error();
+    written_.push_back(std::move(*piece));
+    return {};
+  }
+
+  Result<void> merge_pieces(spill::IdRunWriter& writer) const {
+    std::vector<book::RunCursor> cursors(written_.begin(), written_.end());
+    std::multimap<uint64_t, book::RunCursor*> heads;
+    const auto advance = [&](book::RunCursor& cursor) {
+      auto advanced = cursor.advance();
+      if (advanced && !cursor.is_done()) heads.emplace(cursor.entry().hash(hash_seed_), &cursor);
+      return advanced;
+    };
+    for (book::RunCursor& cursor : cursors)
+      if (auto advanced = advance(cursor); !advanced) return advanced;
+    for (std::vector<SpillWords> group; !heads.empty(); group.clear()) {
+      const uint64_t hash = heads.begin()->first;
+      while (!heads.empty() && heads.begin()->first == hash) {
+        book::RunCursor& cursor = *heads.extract(heads.begin()).mapped();
+        std::ranges::copy(cursor.entry().words(), group.emplace_back().begin());
+        if (auto advanced = advance(cursor); !advanced) return advanced;
+      }
+      keep_distinct(group);
+      for (const SpillWords& words : group)
+        if (auto added = writer.add(SpillEntry(words.data()), hash); !added) return added;
+    }
+    return {};
+  }
+
+  const commit::Store& store_;
+  journal::Storage& pieces_;
+  const Position last_;
+  const uint64_t hash_seed_ = store_.mapping().geometry().hash_seed;
+  const int64_t recent_ms_ = book::Age(store_, book::Tables(store_)).ticked_date_ms();
+  spill::RunBuilder builder_{store_, {}};
+  std::vector<book::RunReader> written_;
+};
+
+// The former book and its history.
+class IdRecall {
+ public:
+  explicit IdRecall(const std::shared_ptr<api::Core>& former)
+      : core_(*former), catalog_(std::make_shared<history::Catalog>(former)), timeline_(catalog_) {}
+
+  Result<void> open() {
+    if (auto opened = timeline_.open(history::Timeline::Tail::omitted); !opened) return opened;
+    const auto listing = catalog_->list();
+    if (!listing) return listing.error();
+    const history::StoredRecords& stored = (*listing)->stored();
+    // Releases 0.2 and 0.3 left no trace in the cells when they lengthened a window.
+    was_lengthened_ = !has_finite_window(core_.mapping->geometry()) &&
+                      std::ranges::any_of(stored.extents(), [](const history::Extent& extent) {
+                        return has_finite_window(extent.layout.geometry);
+                      });
+    return needs_history() ? stored.cold_state() : Result<void>();
+  }
+
+  uint64_t estimate_bytes() const {
+    const uint64_t cells = core_.ids.fill().entries_used + core_.tables.hold_cells();
+    if (!needs_history()) return cells * kLongEntryBytes;
+    // A piece and the run have each ID, and the pieces have most of them twice.
+    return (cells + 3 * timeline_.end().lsn()) * kLongEntryBytes;
+  }
+
+  Result<void> write_runs(Position last) {
+    if (auto fits = expect_disk_room(directory_, estimate_bytes()); !fits) return fits;
+    if (!needs_history()) return spill::write_tables_up_to(core_.store, runs_path_, last.value);
+    auto journal = journal::DirectoryStorage::at(directory_);
+    (void)!journal.remove_directory(kPiecesName);  // of an earlier attempt
+    auto written = rewrite_runs(last);
+    (void)!journal.remove_directory(kPiecesName);
+    return written;
+  }
+
+ private:
+  bool needs_history() const { return was_lengthened_ || may_have_reused_ids(core_.store); }
+
+  // A restore can leave gaps, which a daemon would repair in the same two ways.
+  Result<spill::OpenChain> open_whole_chain() {
+    const auto never = [] { return false; };
+    const uint64_t spilled = book::read_spill_state(core_.store, core_.tables).spilled;
+    for (const bool is_from_records : {false, true}) {
+      const auto chain = spill::open_chain(runs_path_);
+      if (!chain) return chain.error();
+      for (const book::SpillRange& gap : spill::find_gaps(chain->ranges(), spilled))
+        if (auto repaired = is_from_records ? spill::rebuild_runs(timeline_, gap, never)
+                                            : spill::restore_from_spare_runs(directory_, gap, never);
+            !repaired)
+          return repaired.error();
+    }
+    return spill::open_chain(runs_path_);
+  }
+
+  // Returns the latest date of an ID that the runs and the table have lost.
+  Result<int64_t> recall_runs_and_tables(const TakeEntry& take) {
+    const auto chain = open_whole_chain();
+    if (!chain) return chain.error();
+    int64_t forgotten_ms = -1;
+    for (const book::RunReader& run : chain->runs) {
+      forgotten_ms = std::max(forgotten_ms, run.header().forgotten_ms);
+      Result<void> taken;
+      const auto scanned = run.scan([&](const SpillEntry& entry) {
+        if (taken) taken = take(entry);
+      });
+      if (!scanned) return scanned.error();
+      if (!taken) return taken.error();
+    }
+    const auto gone_ms = recall_tables(core_, take);
+    if (!gone_ms) return gone_ms;
+    const bool has_spilled = book::read_spill_state(core_.store, core_.tables).spilled != 0;
+    return has_spilled ? forgotten_ms : *gone_ms;
+  }
+
+  // A date from a clock that was far ahead must not refuse the IDs of the coming years.
+  int64_t find_last_lost_date(int64_t forgotten_ms) const {
+    if (timeline_.has({commit::kFirstLsn, timeline_.end().lsn()})) return -1;
+    if (forgotten_ms > 0) return std::min(forgotten_ms, base::wall_clock_ms());
+    return was_lengthened_ || may_have_forgotten_ids(core_.store) ? 1 : -1;
+  }
+
+  Result<void> rewrite_runs(Position last) {
+    const auto pieces = journal::DirectoryStorage::open(directory_ + "/" + kPiecesName);
+    if (!pieces) return pieces.error();
+    RunSorter sorter(core_.store, **pieces, last);
+    const auto add = std::bind_front(&RunSorter::add, &sorter);
+    const auto forgotten_ms = recall_runs_and_tables(add);
+    if (!forgotten_ms) return forgotten_ms.error();
+    if (auto recalled = recall_history(timeline_, add); !recalled) return recalled;
+    const auto runs = journal::DirectoryStorage::open(runs_path_);
+    if (!runs) return runs.error();
+    if (auto written = sorter.finish(**runs, find_last_lost_date(*forgotten_ms)); !written)
+      return written;
+    // The spare runs lack what was recalled. The daemon copies them again.
+    auto archive = journal::DirectoryStorage::at(history::archive_path(directory_));
+    return archive.has("ids") ? archive.remove_directory("ids") : Result<void>();
+  }
+
+  const api::Core& core_;
+  const std::shared_ptr<history::Catalog> catalog_;
+  history::Timeline timeline_;
+  const std::string directory_ = history::find_journal_directory(core_);
+  const std::string runs_path_ = book::id_runs_path(directory_);
+  bool was_lengthened_ = false;
+};
+
+}  // namespace
+
+Result<std::vector<SpillWords>> recall_ids(const std::shared_ptr<api::Core>& former) {
+  history::Timeline timeline(std::make_shared<history::Catalog>(former));
+  if (auto opened = timeline.open(history::Timeline::Tail::omitted); !opened) return opened.error();
+  std::map<uint64_t, std::vector<SpillWords>> groups;  // by their hash
+  const auto add = [&](const SpillEntry& entry) {
+    const SpillWords words = respell(entry);
+    const uint64_t hash = SpillEntry(words.data()).hash(former->mapping->geometry().hash_seed);
+    if (entry.is_id()) groups[hash].push_back(words);
+    return Result<void>();
+  };
+  if (auto recalled = recall_tables(*former, add); !recalled) return recalled.error();
+  if (auto recalled = recall_history(timeline, add); !recalled) return recalled.error();
+  std::vector<SpillWords> entries;
+  for (auto& [hash, group] : groups) {
+    keep_distinct(group);
+    for (const SpillWords& words : group) {
+      const SpillEntry entry(words.data());
+      const auto is_later_use = [&](const SpillWords& later) {
+        const SpillEntry other(later.data());
+        return other.position() > entry.position() && other.form().is_same(entry.form());
+      };
+      if (std::ranges::none_of(group, is_later_use)) entries.push_back(words);
+    }
+  }
+  return entries;
+}
+
+Result<void> write_converted_runs(const std::shared_ptr<api::Core>& former, Position last) {
+  IdRecall recall(former);
+  if (auto opened = recall.open(); !opened) return opened;
+  if (auto written = recall.write_runs(last); !written) return written;
+  base::fault_point(base::FaultPoint::convert_after_runs);
+  return {};
+}
+
+Result<uint64_t> estimate_run_bytes(const std::shared_ptr<api::Core>& former) {
+  IdRecall recall(former);
+  if (auto opened = recall.open(); !opened) return opened.error();
+  return recall.estimate_bytes();
+}
+
+Result<void> expect_disk_room(const std::string& directory, uint64_t bytes) {
+  const uint64_t free_bytes =
+      journal::DirectoryStorage::at(directory).find_free_bytes().value_or(UINT64_MAX);
+  if (free_bytes >= bytes) return {};
+  return base::error_of(Code::no_space, "the conversion needs " + std::to_string((bytes >> 20) + 1) + " MiB in " +
+                                            directory + ", but only " +
+                                            std::to_string(free_bytes >> 20) + " MiB are free");
+}
+
+}  // namespace casbook::migration

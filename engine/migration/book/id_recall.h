@@ -1,0 +1,27 @@
+// Collects every payment ID that a former book knows of: in its table, in its runs, and in its
+// history if a finite window has evicted it. Each ID gets its canonical spelling.
+//
+// An ID that was paid and later refused keeps only its payment, so that a retry is never declined
+// after it has moved money. An ID that was paid twice keeps both payments, and the later one answers.
+#pragma once
+
+#include "api/core.h"
+#include "book/spill/spilled_entries.h"
+
+namespace casbook::migration {
+
+// Returns the entries of a book without a journal, with only the newest one for each ID.
+Result<std::vector<book::SpillWords>> recall_ids(const std::shared_ptr<api::Core>& former);
+
+// Makes the journal's ID runs cover everything up to `last`, the end of the book. A book that has
+// never had a finite window needs only one more run. Any other one has its whole history read.
+//
+// A crash leaves the former runs, perhaps beside one that covers them. Any release can use both.
+// Errors: no_space, with the bytes needed; damaged; those of the history and of the disk.
+Result<void> write_converted_runs(const std::shared_ptr<api::Core>& former, Position last);
+// Returns the most bytes that this can take on the journal's disk.
+Result<uint64_t> estimate_run_bytes(const std::shared_ptr<api::Core>& former);
+// Errors: no_space, with both figures.
+Result<void> expect_disk_room(const std::string& directory, uint64_t bytes);
+
+}  // namespace casbook::migration

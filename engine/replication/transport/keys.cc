@@ -58,10 +58,10 @@ struct DatagramKey::Schedule {
     keyed_hash(key, "casbook datagram key", std::array{cluster, sender, boot, variant}, out);
   }
 
-  const crypto_aead_aes256gcm_state* find_aes(Cipher cipher, uint64_t nonce) {
-    CASBOOK_ASSERT(has_aes && cipher != Cipher::chacha20_poly1305);
-    const uint64_t generation = cipher == Cipher::aes_256_gcm ? 0 : nonce / kDatagramsPerAesKey;
-    const uint64_t variant = generation << 8 | static_cast<uint64_t>(cipher);
+  const crypto_aead_aes256gcm_state* find_aes(uint64_t nonce) {
+    CASBOOK_ASSERT(has_aes);
+    const uint64_t generation = nonce / kDatagramsPerAesKey;
+    const uint64_t variant = generation << 8 | static_cast<uint64_t>(Cipher::aes_256_gcm);
     AesKey& found = aes[generation % aes.size()];
     if (found.variant == variant) return &found.state;
     std::array<unsigned char, 32> bytes;
@@ -94,7 +94,7 @@ void DatagramKey::seal(Cipher cipher, uint64_t nonce, std::span<const std::byte>
   if (cipher != Cipher::chacha20_poly1305) {
     crypto_aead_aes256gcm_encrypt_afternm(raw(sealed), &bytes, raw(plain.data()), plain.size(),
                                           raw(header.data()), header.size(), nullptr,
-                                          public_nonce.data(), schedule_->find_aes(cipher, nonce));
+                                          public_nonce.data(), schedule_->find_aes(nonce));
   } else {
     crypto_aead_chacha20poly1305_ietf_encrypt(raw(sealed), &bytes, raw(plain.data()), plain.size(),
                                               raw(header.data()), header.size(), nullptr,
@@ -111,7 +111,7 @@ bool DatagramKey::open(Cipher cipher, uint64_t nonce, std::span<const std::byte>
     return schedule_->has_aes &&
            crypto_aead_aes256gcm_decrypt_afternm(raw(plain), &bytes, nullptr, raw(sealed.data()),
                                                  sealed.size(), raw(header.data()), header.size(),
-                                                 public_nonce.data(), schedule_->find_aes(cipher, nonce)) == 0;
+                                                 public_nonce.data(), schedule_->find_aes(nonce)) == 0;
   return crypto_aead_chacha20poly1305_ietf_decrypt(
              raw(plain), &bytes, nullptr, raw(sealed.data()), sealed.size(), raw(header.data()),
              header.size(), public_nonce.data(), schedule_->chacha.data()) == 0;

@@ -56,8 +56,8 @@ class ClusterKeys {
 };
 
 // Numbers are on the wire.
-enum class Cipher : uint8_t { aes_256_gcm = 1, chacha20_poly1305 = 2, renewed_aes_256_gcm = 3 };
-// The third cipher has another key after so many datagrams. That is at most 275 GB, and libsodium
+enum class Cipher : uint8_t { chacha20_poly1305 = 2, aes_256_gcm = 3 };
+// AES-256-GCM has another key after so many datagrams. That is at most 275 GB, and libsodium
 // advises 350 GB for one AES-GCM key. ChaCha20-Poly1305 has no such limit.
 constexpr uint64_t kDatagramsPerAesKey = 1 << 22;
 bool can_use(Cipher cipher);

@@ -14,7 +14,7 @@ Outbox::Outbox(const TransportOptions& options, const ClusterKeys& keys, Network
   const uint32_t bytes = network.datagram_bytes();
   CASBOOK_ASSERT(bytes >= kDatagramBytesMin && bytes <= kDatagramBytesMax);
   frame_bytes_max_ = bytes - kHeaderBytes - kSealBytes;
-  lanes_.resize(kPeersMax + 1);
+  lanes_.resize(lane_of(kPeersMax));
   datagram_.resize(bytes);
 }
 
@@ -52,19 +52,17 @@ void Outbox::put(uint32_t lane, const Frame& frame) {
 
 void Outbox::clear(uint32_t lane) { lanes_[lane].used = 0, lanes_[lane].has_handshake = false; }
 
-void Outbox::send_group() { send(kGroup); }
-
 void Outbox::flush() {
   for (uint32_t lane = 0; lane < lanes_.size(); ++lane)
     if (lanes_[lane].used != 0) send(lane);
   network_.flush();
 }
 
-void Outbox::send_probe(uint32_t peer, uint32_t bytes) {
+void Outbox::send_probe(uint32_t lane, uint32_t bytes) {
   constexpr uint32_t kOverhead = kHeaderBytes + kSealBytes + kFrameHeadBytes;
   probe_.resize(bytes - kHeaderBytes - kSealBytes);
   encode(ProbeFrame{.padding = bytes - kOverhead}, probe_.data());
-  seal_and_transmit(lane_of(peer), probe_, choose_next_cipher());
+  seal_and_transmit(lane, probe_, choose_next_cipher());
 }
 
 void Outbox::set_datagram_bytes(uint32_t bytes) {
@@ -74,10 +72,14 @@ void Outbox::set_datagram_bytes(uint32_t bytes) {
   frame_bytes_max_ = bytes - kHeaderBytes - kSealBytes;
 }
 
-// Release 0.3 knows only the first AES key, so it gets the slower cipher when that key is used up.
 Cipher Outbox::choose_next_cipher() const {
-  const Cipher aes = seq_ + 1 < kDatagramsPerAesKey ? Cipher::aes_256_gcm : Cipher::renewed_aes_256_gcm;
-  return common_ciphers_ & bit_of(aes) ? aes : Cipher::chacha20_poly1305;
+  return common_ciphers_ & bit_of(Cipher::aes_256_gcm) ? Cipher::aes_256_gcm
+                                                       : Cipher::chacha20_poly1305;
+}
+
+uint64_t Outbox::destination_of(uint32_t lane) const {
+  if (lane == kGroup) return kToAll;
+  return lane == kEach ? kToEach : options_.peers[lane - lane_of(0)];
 }
 
 void Outbox::send(uint32_t lane) {
@@ -93,7 +95,7 @@ void Outbox::seal_and_transmit(uint32_t lane, std::span<const std::byte> frames,
       .key = key_id_,
       .cluster = options_.cluster,
       .sender = options_.node,
-      .destination = lane == kGroup ? kToAll : options_.peers[lane - 1],
+      .destination = destination_of(lane),
       .boot = options_.boot,
       .seq = ++seq_,
   };
@@ -105,10 +107,11 @@ void Outbox::seal_and_transmit(uint32_t lane, std::span<const std::byte> frames,
 
 void Outbox::transmit(uint32_t lane, std::span<const std::byte> datagram) {
   const auto note = [&] { ++counts_.datagrams_sent, counts_.bytes_sent += datagram.size(); };
-  if (lane != kGroup) {
-    network_.unicast(options_.peers[lane - 1], datagram);
+  if (lane >= lane_of(0)) {
+    network_.unicast(destination_of(lane), datagram);
     note();
-  } else if (options_.is_multicast) {
+  } else if (lane == kGroup) {
+    CASBOOK_ASSERT(options_.is_multicast);
     network_.multicast(datagram);
     group_seq_ = seq_;
     note();

@@ -1,6 +1,6 @@
 // Frames on their way out: several to a datagram, sealed, numbered.
 //
-// A lane is a datagram in the making: one to all, one to each peer. A frame that does not fit
+// A lane is a datagram in the making: two for all, and one for each peer. A frame that does not fit
 // sends its lane off and begins a new datagram; flush() sends the rest. Peers come and go: the lanes
 // are of the places in TransportOptions::peers, of which some are empty (kNoPeer).
 #pragma once
@@ -16,8 +16,9 @@ constexpr uint64_t kNoPeer = 0;
 
 class Outbox {
  public:
-  static constexpr uint32_t kGroup = 0;
-  static constexpr uint32_t lane_of(uint32_t peer) { return peer + 1; }
+  // The first is multicast. The second is sealed once, and sent to each peer by unicast.
+  static constexpr uint32_t kGroup = 0, kEach = 1;
+  static constexpr uint32_t lane_of(uint32_t peer) { return peer + 2; }
 
   // All references must outlive it.
   Outbox(const TransportOptions& options, const ClusterKeys& keys, Network& network,
@@ -30,10 +31,8 @@ class Outbox {
   // Takes a bit for each cipher that all peers read. Handshakes always use ChaCha20-Poly1305.
   void set_common_ciphers(uint8_t ciphers) { common_ciphers_ = ciphers; }
   void put(uint32_t lane, const Frame& frame);
-  // A datagram to all, with what there is for them: nothing, to see whether it arrives.
-  void send_group();
-  // A datagram of that size to one peer, with nothing in it; not in a lane.
-  void send_probe(uint32_t peer, uint32_t bytes);
+  // Sends padding of that size to the lane's destination, ahead of the frames that wait there.
+  void send_probe(uint32_t lane, uint32_t bytes);
   // What waits there is not sent.
   void clear(uint32_t lane);
   bool is_empty(uint32_t lane) const { return lanes_[lane].used == 0; }
@@ -60,6 +59,7 @@ class Outbox {
   };
 
   Cipher choose_next_cipher() const;
+  uint64_t destination_of(uint32_t lane) const;
   void send(uint32_t lane);
   void seal_and_transmit(uint32_t lane, std::span<const std::byte> frames, Cipher cipher);
   void transmit(uint32_t lane, std::span<const std::byte> datagram);

@@ -84,7 +84,11 @@ void PeerSession::want_hello(int64_t now_ns) {
 
 void PeerSession::take(const DatagramHeader& header, int64_t now_ns) {
   window_.take(header.seq);
-  if (header.destination == kToAll) multicast_seen_ = std::max(multicast_seen_, header.seq);
+  if (header.destination == kToAll) {
+    // The peer sends unicast until it gets this report.
+    if (multicast_seen_ == 0) pulse_ns_ = std::min(pulse_ns_, now_ns);
+    multicast_seen_ = std::max(multicast_seen_, header.seq);
+  }
   heard_ns_ = now_ns;
 }
 

@@ -40,6 +40,7 @@ class Repairs {
     options_.fragment_bytes = bytes;
     wants_.clear(), deadline_ns_ = INT64_MAX;
   }
+  void set_gather_ns(int64_t ns) { options_.gather_ns = ns; }
   // Who is there. Who was not before begins with a whole allowance; who is not any more gets nothing.
   void set_peers(Peers peers);
   // So much was sent that is no repair.

@@ -27,7 +27,7 @@ constexpr uint32_t kPlainBytesMax = journal::kCopyMessageBytesMax;
 // (24)
 struct Head {
   uint32_t magic = kStreamMagic;
-  uint8_t version = kStreamVersion;
+  uint8_t version = kWireVersion;
   uint8_t reserved = 0;
   KeyId key = 0;  // of a hello
 };
@@ -129,10 +129,16 @@ bool SealedStream::take_welcome(std::span<const std::byte> welcome) {
 
 // --- server ---
 
-std::optional<uint8_t> SealedStream::version_of(std::span<const std::byte> hello) {
-  if (hello.size() < sizeof(Head) || get_at<uint32_t>(hello, 0) != kStreamMagic)
+std::optional<uint8_t> SealedStream::version_of(std::span<const std::byte> greeting) {
+  if (greeting.size() < sizeof(Head) || get_at<uint32_t>(greeting, 0) != kStreamMagic)
     return std::nullopt;
-  return get_at<Head>(hello, 0).version;
+  return get_at<Head>(greeting, 0).version;
+}
+
+std::array<std::byte, kStreamWelcomeBytes> SealedStream::refuse_version() {
+  std::array<std::byte, kStreamWelcomeBytes> welcome{};
+  put_at(welcome, 0, Head{});
+  return welcome;
 }
 
 std::optional<SealedStream> SealedStream::accept(const ClusterKeys& keys, const StreamName& name,

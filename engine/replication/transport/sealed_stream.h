@@ -16,13 +16,11 @@
 #include <optional>
 #include <vector>
 
-#include "transport/keys.h"
+#include "transport/wire.h"
 
 namespace casbook::transport {
 
 constexpr uint32_t kStreamMagic = 0x55434243;  // "CBCU"
-// Bump when the meaning or place of any byte changes, of what is said in frames too.
-constexpr uint8_t kStreamVersion = 1;
 constexpr size_t kStreamHelloBytes = 64;
 constexpr size_t kStreamWelcomeBytes = 104;
 constexpr size_t kStreamProofBytes = 56;
@@ -48,8 +46,10 @@ class SealedStream {
   // is not looked at.
   static std::optional<SealedStream> accept(const ClusterKeys& keys, const StreamName& name,
                                             std::span<const std::byte> hello);
-  // What that version of a hello would be: to tell a newer program from noise.
-  static std::optional<uint8_t> version_of(std::span<const std::byte> hello);
+  // Returns the wire version of a hello or a welcome, or nothing if the bytes are neither.
+  static std::optional<uint8_t> version_of(std::span<const std::byte> greeting);
+  // Returns the answer to a hello of another version. It is a welcome with only the version.
+  static std::array<std::byte, kStreamWelcomeBytes> refuse_version();
   std::span<const std::byte> welcome() const { return welcome_; }
   [[nodiscard]] bool take_proof(std::span<const std::byte> proof);
   uint64_t client() const { return name_.client; }  // proven once take_proof() said yes

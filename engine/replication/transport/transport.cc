@@ -1,6 +1,7 @@
 #include "transport/transport.h"
 
 #include <algorithm>
+#include <bit>
 
 #include "base/assert.h"
 #include "base/hash.h"
@@ -28,17 +29,12 @@ Transport::Impl::Impl(const TransportOptions& given, const ClusterKeys& keys, Ne
       network(net),
       outbox(options, keys, net, counts),
       received(given.receive_bytes_max),
-      repairs(
-          {.peers = kPeersMax,
-           .fragment_bytes = outbox.fragment_bytes(),
-           .gather_ns = given.is_multicast && given.peers.size() > 1 ? given.nak_delay_ns / 2 : 0,
-           .repeat_min_ns = given.nak_delay_ns}),
+      repairs({.peers = kPeersMax,
+               .fragment_bytes = outbox.fragment_bytes(),
+               .repeat_min_ns = given.nak_delay_ns}),
       plain(kDatagramBytesMax) {
   own_ciphers = bit_of(Cipher::chacha20_poly1305);
   if (can_use(Cipher::aes_256_gcm)) own_ciphers |= bit_of(Cipher::aes_256_gcm);
-  if (can_use(Cipher::aes_256_gcm) && options.reads_packed_records) own_ciphers |= bit_of(Cipher::renewed_aes_256_gcm);
-  if (options.reads_packed_entries) own_ciphers |= kReadsPackedEntries;
-  if (options.reads_packed_records) own_ciphers |= kReadsPackedRecords;
   CASBOOK_ASSERT(options.node != 0 && options.boot != 0 && given.peers.size() <= kPeersMax);
   options.peers.assign(kPeersMax, kNoPeer);
   for (uint32_t place = 0; place < kPeersMax; ++place)
@@ -68,6 +64,11 @@ void Transport::Impl::receive(std::span<const std::byte> datagram, int64_t now_n
   const DatagramKey* const key = session.key_for(header);
   if (!key ||
       !key->open(header.cipher, header.seq, datagram.first(kHeaderBytes), sealed, plain.data())) {
+    // A cluster with the same name and another key may share the multicast address.
+    if (header.destination == kToAll && !session.is_of_accepted_boot(header)) {
+      ++counts.dropped_foreign;
+      return;
+    }
     ++counts.dropped_forged;
     session.refusal.note({Refusal::Reason::key, now_ns, header.key});
     return;
@@ -96,7 +97,9 @@ std::optional<uint32_t> Transport::Impl::admit(std::span<const std::byte> datagr
   const auto known = peer_of.find(header.sender);
   const bool is_echo = header.sender == options.node && header.boot == options.boot;
   const bool is_foreign = header.cluster != options.cluster || header.sender == options.node ||
-                          (header.destination != kToAll && header.destination != options.node);
+                          (!is_for_all(header.destination) && header.destination != options.node);
+  // The loopback interface returns a multicast datagram to its sender too.
+  if (is_echo && header.destination == kToAll) return std::nullopt;
   // Other groups may share the multicast address, so only what is sent to this node explains a
   // peer.
   if (known != peer_of.end() && header.destination == options.node) {
@@ -106,7 +109,9 @@ std::optional<uint32_t> Transport::Impl::admit(std::span<const std::byte> datagr
     else if (header.cluster != options.cluster)
       refusal.note({Refusal::Reason::group, now_ns});
   }
-  if (header.version != kWireVersion)
+  if (header.version != kWireVersion && header.destination == kToAll)
+    ++counts.dropped_foreign;
+  else if (header.version != kWireVersion)
     ++(header.version > kWireVersion ? counts.dropped_newer : counts.dropped_malformed);
   else if (is_echo && header.cluster == options.cluster)
     ++counts.dropped_replayed;
@@ -159,12 +164,14 @@ void Transport::Impl::take_frames(uint32_t peer, const DatagramHeader& header, i
           } else if constexpr (kIsForAll<T> || std::is_same_v<T, CallData> || std::is_same_v<T, LeaseClock>) {
             inbox.emplace_back(session.node(), std::move(f));
           } else if constexpr (std::is_constructible_v<Message, T>) {
-            if (header.destination == kToAll)
+            if (is_for_all(header.destination))
               ++counts.dropped_malformed;
             else if (is_in_order())
               inbox.emplace_back(session.node(), std::move(f));
           } else if constexpr (std::is_same_v<T, NakFrame>) {
             session.path.suspect(now_ns);
+            // Waiting for other NAKs saves a datagram only if multicast can answer two of them.
+            repairs.set_gather_ns(std::popcount(hearing_peers()) >= 2 ? options.nak_delay_ns / 2 : 0);
             for (const Hole& hole : f.holes.list())
               repairs.ask(peer, hole, entries, session.round_trip_ns(), now_ns);
           } else if constexpr (std::is_same_v<T, HelloFrame>) {
@@ -174,7 +181,9 @@ void Transport::Impl::take_frames(uint32_t peer, const DatagramHeader& header, i
           } else if constexpr (std::is_same_v<T, PulseFrame>) {
             session.pulse_came(f, now_ns);
           } else if constexpr (std::is_same_v<T, ProbeFrame>) {
-            outbox.put(Outbox::lane_of(peer), ProbeSeenFrame{.bytes = datagram_bytes});
+            // The pulses answer a probe of multicast.
+            if (header.destination != kToAll)
+              outbox.put(Outbox::lane_of(peer), ProbeSeenFrame{.bytes = datagram_bytes});
           } else if constexpr (std::is_same_v<T, ProbeSeenFrame>) {
             session.path.answered(f.bytes);
           }
@@ -260,12 +269,15 @@ void Transport::set_peers(std::span<const uint64_t> peers, int64_t now_ns) {
 void Transport::forgive_removed() { impl_->removed.clear(); }
 void Transport::tick(int64_t now_ns) { impl_->tick(now_ns); }
 int64_t Transport::deadline_ns() const { return impl_->deadline_ns(); }
-bool Transport::is_falling_back() const { return impl_->silent_peers() != 0; }
+bool Transport::is_falling_back() const {
+  return std::ranges::any_of(impl_->sessions,
+                             [](const PeerSession& each) { return each.multicast.is_silent(); });
+}
 uint32_t Transport::datagram_bytes() const { return impl_->outbox.datagram_bytes(); }
 std::vector<uint64_t> Transport::deaf_peers() const {
   std::vector<uint64_t> nodes;
-  impl_->for_each(impl_->silent_peers(),
-                  [&](uint32_t peer) { nodes.push_back(impl_->sessions[peer].node()); });
+  for (const PeerSession& session : impl_->sessions)
+    if (session.multicast.is_silent()) nodes.push_back(session.node());
   return nodes;
 }
 const TransportCounts& Transport::counts() const { return impl_->counts; }
@@ -285,11 +297,5 @@ std::string Transport::introduced_at(uint64_t node) const {
 int64_t Transport::heard_ns(uint64_t node) const { return impl_->session_of(node).heard_ns(); }
 int64_t Transport::reached_ns(uint64_t node) const { return impl_->session_of(node).reached_ns(); }
 uint64_t Transport::boot_of(uint64_t node) const { return impl_->session_of(node).boot(); }
-bool Transport::reads_packed_entries(uint64_t node) const {
-  return impl_->session_of(node).ciphers() & kReadsPackedEntries;
-}
-bool Transport::reads_packed_records(uint64_t node) const {
-  return impl_->session_of(node).ciphers() & kReadsPackedRecords;
-}
 
 }  // namespace casbook::transport

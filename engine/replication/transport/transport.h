@@ -35,21 +35,19 @@ struct TransportOptions {
   uint64_t storage_id = 0;
   PeerDisks* disks = nullptr;
   DiskRuns* runs = nullptr;
-  bool is_multicast = true;  // false: every datagram to each node by itself
+  bool is_multicast = true;  // to the peers that it reaches (multicast_watch.h); false: to none
   int64_t nak_delay_ns = 1'000'000;
   uint64_t receive_bytes_max = 32ull << 20;  // entries that came and were not yet referred to
   uint64_t seed = 1;
   std::string settings{};  // told to the peers: HelloFrame
-  bool reads_packed_entries = true;  // false: it greets as release 0.2 does
-  bool reads_packed_records = true;  // false: it greets as release 0.3 does
-  uint64_t skipped_datagrams = 0;    // lets a test begin near the renewal of a key
+  uint64_t skipped_datagrams = 0;  // lets a test begin near the renewal of a key
 };
 
 struct TransportCounts {
   // forged: the seal does not fit, or is of a key that is none of ours. replayed: taken before, or
-  // of a run that does not answer (an echo of our own multicast too). foreign: of another cluster
-  // or shape, of a node that is no peer, or for another one. newer: of a version that this program does not know.
-  // malformed: no datagram, of an older version, or frames that contradict.
+  // of a run that does not answer. foreign: of another cluster or shape, of a node that is no peer,
+  // or for another one. newer: of a later wire version. malformed: no datagram, of an earlier wire
+  // version, or frames that contradict.
 #define CASBOOK_COUNTER_FIELD(name, ...) uint64_t name = 0;
   CASBOOK_NETWORK_COUNTERS(CASBOOK_COUNTER_FIELD)
   uint64_t dropped_late = 0;  // control frames that a later one has overtaken
@@ -117,10 +115,6 @@ class Transport {
   std::string introduced_at(uint64_t node) const;
   // Which run of that node is believed in; 0: none.
   uint64_t boot_of(uint64_t node) const;
-  // Returns whether that run has announced that it reads packed entries (journal/record_body.h).
-  bool reads_packed_entries(uint64_t node) const;
-  // Returns the same for entries in which records of every kind are packed.
-  bool reads_packed_records(uint64_t node) const;
 
  private:
   struct Impl;

@@ -67,7 +67,10 @@ struct Transport::Impl {
   void put_piece(uint32_t lane, const LogEntry& entry, uint32_t offset, uint32_t bytes);
   void flush(int64_t now_ns);
   Repairs::Peers all_peers() const { return present; }
-  Repairs::Peers silent_peers() const;
+  // Returns the peers that multicast has been shown to reach.
+  Repairs::Peers hearing_peers() const;
+  // Returns the lane that takes a frame for several peers, and the peers that it does not reach.
+  std::pair<uint32_t, Repairs::Peers> find_shared_lane() const;
   template <class Visit>
   void for_each(Repairs::Peers peers, Visit visit) const {
     for (uint32_t peer = 0; peer < sessions.size(); ++peer)
@@ -78,7 +81,7 @@ struct Transport::Impl {
   void tick(int64_t now_ns);
   int64_t deadline_ns() const;
   void send_naks(uint32_t peer, int64_t now_ns);
-  void probe_multicast(int64_t now_ns);
+  int64_t multicast_probe_ns() const;
   // --- transport_path.cc
   void path_begins(uint32_t peer, int64_t now_ns);
   void probe_paths(int64_t now_ns);
@@ -109,7 +112,6 @@ struct Transport::Impl {
   // Of the term in which we lead: entries up to here went out to all.
   uint64_t sent_term = 0, sent_end = 0;
   uint64_t noted_group_seq = 0;
-  int64_t probe_ns = 0;
   bool awaits_disk = false;  // what was to be handed over
   int64_t hand_over_ns = INT64_MAX;
   int64_t nak_jitter_ns = 0;

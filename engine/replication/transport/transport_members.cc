@@ -66,7 +66,7 @@ std::optional<uint32_t> Transport::Impl::welcome_guest(const DatagramHeader& hea
                                                        int64_t now_ns) {
   const bool is_free = std::popcount(present) < static_cast<int>(kPeersMax);
   if (!is_free || std::ranges::find(removed, header.sender) != removed.end() ||
-      header.cipher != Cipher::chacha20_poly1305) {
+      header.cipher != Cipher::chacha20_poly1305 || header.destination == kToAll) {
     ++counts.dropped_foreign;
     return std::nullopt;
   }

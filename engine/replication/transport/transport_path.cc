@@ -6,14 +6,9 @@
 
 namespace casbook::transport {
 
-// With it multicast is tried as well: a peer that does not hear this one is known of within a
-// moment of its start, be there anything to send or not.
 void Transport::Impl::path_begins(uint32_t peer, int64_t now_ns) {
   sessions[peer].path.begin(network.datagram_bytes(), now_ns);
   fit_datagrams();
-  if (!options.is_multicast) return;
-  outbox.send_group();
-  flush(now_ns);
 }
 
 void Transport::Impl::probe_paths(int64_t now_ns) {
@@ -21,7 +16,7 @@ void Transport::Impl::probe_paths(int64_t now_ns) {
     PeerSession& session = sessions[peer];
     if (session.is_accepted())
       session.path.tick(now_ns, session.round_trip_ns(), session.heard_ns(),
-                        [&](uint32_t bytes) { outbox.send_probe(peer, bytes); });
+                        [&](uint32_t bytes) { outbox.send_probe(Outbox::lane_of(peer), bytes); });
   }
   fit_datagrams();
 }

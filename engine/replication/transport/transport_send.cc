@@ -51,9 +51,9 @@ void Transport::Impl::send_to_all(const Digest& digest, int64_t now_ns) {
 }
 
 void Transport::Impl::put_to_all(const Frame& frame) {
-  const Repairs::Peers silent = silent_peers();
-  if (all_peers() & ~silent) outbox.put(Outbox::kGroup, frame);
-  for_each(silent, [&](uint32_t peer) { outbox.put(Outbox::lane_of(peer), frame); });
+  const auto [shared, unreached] = find_shared_lane();
+  if (all_peers() & ~unreached) outbox.put(shared, frame);
+  for_each(unreached, [&](uint32_t peer) { outbox.put(Outbox::lane_of(peer), frame); });
 }
 
 void Transport::Impl::put_message(uint32_t peer, const Message& message) {
@@ -110,11 +110,11 @@ void Transport::Impl::send_new_entries(const AppendEntries& message) {
 
 uint32_t Transport::Impl::put_entry(Repairs::Peers to, const LogEntry& entry, uint32_t offset,
                                     uint32_t bytes) {
-  const Repairs::Peers silent = to & silent_peers();
-  const bool is_for_group =
-      to == all_peers() || (options.is_multicast && std::popcount(to & ~silent) >= 2);
-  const Repairs::Peers alone = is_for_group ? silent : to;
-  if (to & ~alone) put_piece(Outbox::kGroup, entry, offset, bytes);
+  const auto [shared, unreached] = find_shared_lane();
+  const bool is_shared =
+      to == all_peers() || (shared == Outbox::kGroup && std::popcount(to & ~unreached) >= 2);
+  const Repairs::Peers alone = is_shared ? to & unreached : to;
+  if (to & ~alone) put_piece(shared, entry, offset, bytes);
   for_each(alone, [&](uint32_t peer) { put_piece(Outbox::lane_of(peer), entry, offset, bytes); });
   return bytes + kDataHeadBytes;
 }
@@ -164,19 +164,26 @@ ReferenceFrame Transport::Impl::reference_of(const AppendEntries& message) {
 void Transport::Impl::send_reference(const AppendEntries& message, Repairs::Peers to,
                                      bool has_new_entries) {
   ReferenceFrame reference = reference_of(message);
-  const Repairs::Peers alone = has_new_entries || std::popcount(to) >= 2 ? to & silent_peers() : to;
+  const auto [shared, unreached] = find_shared_lane();
+  const Repairs::Peers alone = has_new_entries || std::popcount(to) >= 2 ? to & unreached : to;
   for_each(alone, [&](uint32_t peer) { outbox.put(Outbox::lane_of(peer), reference); });
   if ((to & ~alone) == 0) return;
   for_each(to & ~alone, [&](uint32_t peer) { reference.destinations.add(sessions[peer].node()); });
-  outbox.put(Outbox::kGroup, reference);
+  outbox.put(shared, reference);
 }
 
-Repairs::Peers Transport::Impl::silent_peers() const {
-  Repairs::Peers silent = 0;
+Repairs::Peers Transport::Impl::hearing_peers() const {
+  Repairs::Peers hearing = 0;
   for_each(all_peers(), [&](uint32_t peer) {
-    if (sessions[peer].multicast.is_silent()) silent |= Repairs::Peers{1} << peer;
+    if (sessions[peer].multicast.is_heard()) hearing |= Repairs::Peers{1} << peer;
   });
-  return silent;
+  return hearing;
+}
+
+std::pair<uint32_t, Repairs::Peers> Transport::Impl::find_shared_lane() const {
+  const Repairs::Peers hearing = hearing_peers();
+  if (hearing == 0) return {Outbox::kEach, 0};
+  return {Outbox::kGroup, all_peers() & ~hearing};
 }
 
 void Transport::Impl::flush(int64_t now_ns) {

@@ -5,13 +5,6 @@
 
 namespace casbook::transport {
 
-namespace {
-
-// How often it is tried whether multicast comes back, where all have lost it.
-constexpr int64_t kProbeNs = 20'000'000;
-
-}  // namespace
-
 void Transport::Impl::tick(int64_t now_ns) {
   dismiss_guests(now_ns);
   for_each(all_peers(), [&](uint32_t peer) {
@@ -29,7 +22,8 @@ void Transport::Impl::tick(int64_t now_ns) {
         return put_entry(to, entry, offset, bytes);
       },
       now_ns);
-  probe_multicast(now_ns);
+  // It has the full size, since a network may pass only small multicast datagrams.
+  if (multicast_probe_ns() <= now_ns) outbox.send_probe(Outbox::kGroup, outbox.datagram_bytes());
   probe_paths(now_ns);
   if (hand_over_ns <= now_ns) hand_over_all(now_ns);
   flush(now_ns);
@@ -45,7 +39,7 @@ int64_t Transport::Impl::deadline_ns() const {
     if (session.is_accepted())
       deadline = std::min({deadline, session.pulse_ns(), session.path.due_ns()});
   });
-  return silent_peers() ? std::min(deadline, probe_ns) : deadline;
+  return std::min(deadline, multicast_probe_ns());
 }
 
 void Transport::Impl::send_naks(uint32_t peer, int64_t now_ns) {
@@ -65,10 +59,14 @@ void Transport::Impl::send_naks(uint32_t peer, int64_t now_ns) {
   outbox.put(Outbox::lane_of(peer), nak);
 }
 
-void Transport::Impl::probe_multicast(int64_t now_ns) {
-  if (silent_peers() == 0 || probe_ns > now_ns) return;
-  outbox.send_group();
-  probe_ns = now_ns + kProbeNs;
+int64_t Transport::Impl::multicast_probe_ns() const {
+  int64_t due_ns = INT64_MAX;
+  if (!options.is_multicast) return due_ns;
+  for_each(all_peers(), [&](uint32_t peer) {
+    const PeerSession& session = sessions[peer];
+    if (session.is_accepted()) due_ns = std::min(due_ns, session.multicast.probe_ns());
+  });
+  return due_ns;
 }
 
 NakTiming Transport::Impl::nak_timing(const PeerSession& session) const {

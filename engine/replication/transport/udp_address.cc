@@ -45,7 +45,7 @@ Result<sockaddr_in> parse_group_address(std::string_view field, std::string_view
   if (!address) return address;
   const uint32_t host = ntohl(address->sin_addr.s_addr);
   if (host < 0xe0000100 || host > 0xefffffff)
-    return expected(field, text, "a multicast group and a port, such as 239.192.7.1:7401");
+    return expected(field, text, "a multicast group and a port, such as 239.192.7.1:7399");
   return address;
 }
 

@@ -113,8 +113,6 @@ Result<std::unique_ptr<UdpNetwork>> UdpNetwork::open(const UdpOptions& options) 
   network->limits_ = options.limits;
   auto address = parse_ip_address("address", options.address);
   if (!address) return address.error();
-  if (options.is_multicast && address->is_v6())
-    return bad_argument("address " + options.address + ": expected IPv4 for multicast");
   network->bound_ = *address;
   network->datagram_bytes_ = options.mtu - (address->is_v6() ? kIpv6AndUdpBytes : kIpAndUdpBytes);
   network->received_bytes_max_ = options.mtu - kIpAndUdpBytes;
@@ -156,42 +154,38 @@ Result<void> UdpNetwork::open_unicast() {
 Result<void> UdpNetwork::open_group(const UdpOptions& options) {
   auto group = parse_group_address("group", options.group);
   if (!group) return group.error();
+  const SocketAddress address(*group);
+  if (!bound_.can_reach(address)) return {};
   ip_mreqn membership{};
   membership.imr_multiaddr = group->sin_addr;
-  membership.imr_address = bound_.v4().sin_addr;
+  // With a wildcard the kernel chooses the interface by its routes, and there may be none.
+  if (!bound_.is_v6()) membership.imr_address = bound_.v4().sin_addr;
   const bool is_named = inet_pton(AF_INET, options.interface.c_str(), &membership.imr_address) != 1;
   if (is_named && !options.interface.empty()) {
     membership.imr_ifindex = static_cast<int>(if_nametoindex(options.interface.c_str()));
     if (membership.imr_ifindex == 0)
       return bad_argument("interface \"" + options.interface + "\": there is no such interface");
   }
-  group_ = open_socket_for(bound_, SOCK_DGRAM);
+  group_ = open_socket_for(address, SOCK_DGRAM);
   if (!group_.is_open()) return arena::os_error(errno, "open", "a UDP socket");
-  const int looped = options.is_looped;
-  const std::string where = "group " + options.group;
-  const Result<void> steps[] = {
-      set_option(unicast_, IPPROTO_IP, IP_MULTICAST_IF, membership, "interface of " + where),
-      set_option(unicast_, IPPROTO_IP, IP_MULTICAST_TTL, kTimeToLive, "IP_MULTICAST_TTL"),
-      set_option(unicast_, IPPROTO_IP, IP_MULTICAST_LOOP, looped, "IP_MULTICAST_LOOP"),
-      prepare_socket(group_),
-      // Nodes of one host share the group's port.
-      set_option(group_, SOL_SOCKET, SO_REUSEADDR, 1, "SO_REUSEADDR"),
-      // Only what this socket joined, not what another program of this host did.
-      set_option(group_, IPPROTO_IP, IP_MULTICAST_ALL, 0, "IP_MULTICAST_ALL"),
-      bind_to(group_, SocketAddress(*group)),
-      set_option(group_, IPPROTO_IP, IP_ADD_MEMBERSHIP, membership, "membership of " + where),
-  };
-  for (const Result<void>& step : steps) {
-    if (step) continue;
-    Error error = step.error();
-    // With a wildcard the kernel chooses the interface by its routes, and there may be none.
-    if (bound_.is_wildcard() && options.interface.empty())
-      error.detail += ". Set cluster.interface, or set mode = \"unicast\" on all hosts";
-    return error;
-  }
-  group_address_ = SocketAddress(*group);
-  has_group_ = true;
+  if (!join_group(membership, address, options.is_looped)) group_ = OsFile();
+  group_address_ = bound_.is_v6() ? address.to_v6() : address;
   return {};
+}
+
+bool UdpNetwork::join_group(const ip_mreqn& membership, const SocketAddress& group,
+                            bool is_looped) {
+  const auto set = [](const OsFile& socket, int level, int option, const auto& value) {
+    return setsockopt(socket.fd(), level, option, &value, sizeof value) == 0;
+  };
+  return set(unicast_, IPPROTO_IP, IP_MULTICAST_IF, membership) &&
+         set(unicast_, IPPROTO_IP, IP_MULTICAST_TTL, kTimeToLive) &&
+         set(unicast_, IPPROTO_IP, IP_MULTICAST_LOOP, int{is_looped}) &&
+         // Nodes of one host share the group's port.
+         set(group_, SOL_SOCKET, SO_REUSEADDR, 1) &&
+         // Only what this socket joined, not what another program of this host did.
+         set(group_, IPPROTO_IP, IP_MULTICAST_ALL, 0) && bind_to(group_, group) &&
+         set(group_, IPPROTO_IP, IP_ADD_MEMBERSHIP, membership) && prepare_socket(group_);
 }
 
 Result<void> UdpNetwork::prepare_socket(const OsFile& socket) {
@@ -221,8 +215,7 @@ void UdpNetwork::prepare_queue() {
 }
 
 void UdpNetwork::multicast(std::span<const std::byte> datagram) {
-  CASBOOK_ASSERT(has_group_);
-  enqueue(group_address_, datagram);
+  if (has_group()) enqueue(group_address_, datagram);
 }
 
 void UdpNetwork::unicast(uint64_t node, std::span<const std::byte> datagram) {
@@ -263,7 +256,7 @@ void UdpNetwork::enqueue(const SocketAddress& to, std::span<const std::byte> dat
 // takes them as one run. Each peer still gets its datagrams in order: none passes a multicast.
 void UdpNetwork::move_to_its_run(uint32_t last) {
   const auto is_multicast = [this](uint32_t i) {
-    return has_group_ && destinations_[i] == group_address_;
+    return has_group() && destinations_[i] == group_address_;
   };
   if (is_multicast(last)) return;
   for (uint32_t place = last; place > 0 && !is_multicast(place - 1); --place) {
@@ -330,7 +323,7 @@ void UdpNetwork::note_refused(uint32_t bytes) {
 
 // However much comes by multicast, some of each call is for unicast.
 void UdpNetwork::take_all(UdpBatch& batch) const {
-  if (has_group_) batch.take(group_.fd(), UdpBatch::kMessages * 3 / 4);
+  if (has_group()) batch.take(group_.fd(), UdpBatch::kMessages * 3 / 4);
   batch.take(unicast_.fd(), UdpBatch::kMessages);
 }
 
@@ -368,7 +361,7 @@ Result<uint32_t> UdpNetwork::receive(UdpBatch& batch, int64_t timeout_ns) {
                       {.fd = group_.fd(), .events = POLLIN, .revents = 0}};
   const int64_t wait_ns = std::max<int64_t>(timeout_ns, 0);
   const timespec timeout{.tv_sec = wait_ns / 1'000'000'000, .tv_nsec = wait_ns % 1'000'000'000};
-  const int ready = ppoll(sources, has_group_ ? 3 : 2, &timeout, nullptr);
+  const int ready = ppoll(sources, has_group() ? 3 : 2, &timeout, nullptr);
   if (ready < 0 && errno != EINTR) return arena::os_error(errno, "wait for", "datagrams");
   if (ready <= 0) return 0u;
   if (sources[1].revents) {

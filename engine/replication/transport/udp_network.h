@@ -1,5 +1,6 @@
 // Real datagrams: UDP over IPv4 or IPv6. Everything is sent from one socket, which also takes what
-// comes by unicast; a second one is joined to the group. Multicast needs IPv4.
+// comes by unicast; a second one is joined to the group. Multicast needs IPv4 or the IPv6
+// wildcard. On a host that cannot join the group, it is dropped as a network would drop it.
 //
 // Datagrams of one length and destination that follow one another pass the kernel as one
 // (UDP_SEGMENT, UDP_GRO): its way through bridges and queues, most of the cost of a datagram, is
@@ -37,7 +38,7 @@ struct UdpOptions {
   std::string address;  // bound to and sent from: an IP address or a wildcard, with a port
   std::vector<UdpPeer> peers;
   bool is_multicast = true;
-  std::string group;  // "239.192.7.1:7401"
+  std::string group;  // "239.192.7.1:7399"
   // To send to the group and join it by: its name or its address. Empty: that of `address`.
   std::string interface;
   uint32_t mtu = 1500;     // of the path: larger only where all of it carries jumbo frames
@@ -100,6 +101,7 @@ class UdpNetwork final : public Network {
   UdpBatch make_batch() const { return UdpBatch(received_bytes_max_); }
   void wake();
 
+  bool has_group() const { return group_.is_open(); }
   // What the kernel granted of kReceiveBufferBytes, in the smaller of both sockets: below it bursts
   // are lost. Raise net.core.rmem_max.
   uint32_t receive_buffer_bytes() const { return receive_buffer_bytes_; }
@@ -114,6 +116,7 @@ class UdpNetwork final : public Network {
   UdpNetwork() = default;
   Result<void> open_unicast();
   Result<void> open_group(const UdpOptions& options);
+  bool join_group(const ip_mreqn& membership, const SocketAddress& group, bool is_looped);
   Result<void> prepare_socket(const arena::OsFile& socket);
   void prepare_queue();
   void note_refused(uint32_t bytes);
@@ -124,7 +127,6 @@ class UdpNetwork final : public Network {
   void watch_buffers();
 
   arena::OsFile unicast_, group_, waker_;
-  bool has_group_ = false;
   SocketAddress bound_, group_address_;
   std::unordered_map<uint64_t, SocketAddress> peers_;
   std::unordered_map<uint64_t, MemberAddress> named_peers_;

@@ -300,7 +300,7 @@ std::optional<DatagramHeader> decode_header(std::span<const std::byte> datagram)
   DatagramHeader header;
   Reader{datagram}(magic, header);
   const bool is_readable =
-      header.cipher >= Cipher::aes_256_gcm && header.cipher <= Cipher::renewed_aes_256_gcm &&
+      (header.cipher == Cipher::aes_256_gcm || header.cipher == Cipher::chacha20_poly1305) &&
       header.sender != 0 && header.boot != 0 && header.seq != 0;
   const bool is_ours = magic == kDatagramMagic && (is_readable || header.version != kWireVersion);
   return is_ours ? std::optional(header) : std::nullopt;
@@ -321,22 +321,19 @@ uint32_t encode(const Frame& frame, std::byte* into) {
 }
 
 std::optional<Frame> FrameReader::next() {
-  // Progress: each round takes a frame off.
-  while (!left_.empty() && !is_malformed_) {
-    Reader head(left_);
-    uint8_t kind = 0;
-    uint16_t bytes = 0;
-    head(kind, bytes);
-    is_malformed_ = !head.is_good() || kind == 0 || left_.size() < kFrameHeadBytes + size_t{bytes};
-    if (is_malformed_) break;
-    const Reader body(left_.subspan(kFrameHeadBytes, bytes));
-    left_ = left_.subspan(kFrameHeadBytes + size_t{bytes});
-    if (kind > kDecoders.size()) continue;
-    auto frame = kDecoders[kind - 1](body);
-    is_malformed_ = !frame;
-    return frame;
-  }
-  return std::nullopt;
+  if (left_.empty() || is_malformed_) return std::nullopt;
+  Reader head(left_);
+  uint8_t kind = 0;
+  uint16_t bytes = 0;
+  head(kind, bytes);
+  is_malformed_ = !head.is_good() || kind == 0 || kind > kDecoders.size() ||
+                  left_.size() < kFrameHeadBytes + size_t{bytes};
+  if (is_malformed_) return std::nullopt;
+  const Reader body(left_.subspan(kFrameHeadBytes, bytes));
+  left_ = left_.subspan(kFrameHeadBytes + size_t{bytes});
+  auto frame = kDecoders[kind - 1](body);
+  is_malformed_ = !frame;
+  return frame;
 }
 
 }  // namespace casbook::transport

@@ -16,14 +16,19 @@
 namespace casbook::transport {
 
 constexpr uint32_t kDatagramMagic = 0x50524243;  // "CBRP"
-// Nodes of two versions refuse each other. So a release says what is new in frames of new kinds,
-// which earlier ones skip, and an upgrade rolls. Bump only where that cannot be.
-constexpr uint8_t kWireVersion = 3;
+// Nodes of two versions refuse each other, on UDP and on the stream (sealed_stream.h). Bump it when
+// a frame or a message of the stream is added, or when any of their bytes changes its meaning.
+constexpr uint8_t kWireVersion = 4;
 constexpr uint32_t kHeaderBytes = 48;
 constexpr uint32_t kDatagramBytesMin = 512;
 constexpr uint32_t kDatagramBytesMax = 65'507;  // of UDP over IPv4
 
-constexpr uint64_t kToAll = 0;
+// The destinations of a datagram for all peers. The first is sent by multicast, and the second to
+// each peer by unicast, so that only the first shows that multicast arrives.
+constexpr uint64_t kToAll = 0, kToEach = UINT64_MAX;
+constexpr bool is_for_all(uint64_t destination) {
+  return destination == kToAll || destination == kToEach;
+}
 
 // In the clear, and bound to the seal.
 struct DatagramHeader {
@@ -111,9 +116,6 @@ struct KnownRun {
 // "Are you alive now? Then answer with this number." Nothing else is taken from a boot that did
 // not answer.
 constexpr uint32_t kSettingsBytesMax = 368;
-// Bits of `ciphers` that name no cipher, so that earlier releases ignore them.
-constexpr uint8_t kReadsPackedEntries = 0x80;
-constexpr uint8_t kReadsPackedRecords = 0x40;
 struct HelloFrame {
   uint64_t challenge = 0, shape = 0;
   uint8_t ciphers = 0;  // bit n: can read cipher n
@@ -174,7 +176,7 @@ class FrameReader {
  public:
   explicit FrameReader(std::span<const std::byte> bytes) : left_(bytes) {}
 
-  // Skips the kinds of later releases. Nothing: the end, or is_malformed().
+  // Returns nothing at the end, or if is_malformed().
   std::optional<Frame> next();
   bool is_malformed() const { return is_malformed_; }
 

@@ -11,6 +11,8 @@
 #include "base/clock.h"
 #include "daemon/cluster/catch_up_client.h"
 #include "daemon/cluster/catch_up_server.h"
+#include "daemon/cluster/other_release.h"
+#include "maintenance/host/troubles.h"
 #include "support/child_process.h"
 #include "support/copied_log.h"
 #include "support/faulty_storage.h"
@@ -276,6 +278,34 @@ TEST_F(CatchUpTest, EndsWhenItIsToldTo) {
 }
 
 // What stands behind the first byte of a hello is looked at, and nothing else happens.
+TEST_F(CatchUpTest, RefusesAnotherWireVersionAndNamesTheStep) {
+  serve();
+  const auto trouble = []() -> std::string {
+    for (const Trouble& each : standing_troubles())
+      if (each.name == "stream_refused") return each.text;
+    return "none";
+  };
+  uint64_t dropped = 0;
+  for (const auto& [version, words] :
+       {std::pair{1, "an earlier release"}, {transport::kWireVersion + 1, "a later release"}}) {
+    const auto stream = transport::SealedStream::connect(key_of(1), question_.name);
+    std::vector<std::byte> hello(stream.hello().begin(), stream.hello().end());
+    hello[4] = static_cast<std::byte>(version);
+    const OsFile other = connect_to(options_.address);
+    ASSERT_EQ(send(other.fd(), hello.data(), hello.size(), MSG_NOSIGNAL), std::ssize(hello));
+    std::array<std::byte, transport::kStreamWelcomeBytes> welcome;
+    ASSERT_EQ(recv(other.fd(), welcome.data(), welcome.size(), MSG_WAITALL), std::ssize(welcome));
+    EXPECT_EQ(transport::SealedStream::version_of(welcome), transport::kWireVersion);
+    ++dropped;
+    ASSERT_TRUE(comes_true([&](const auto& counts) { return counts.dropped == dropped; }));
+    expire_refused_stream(base::monotonic_ns());
+    EXPECT_THAT(trouble(), HasSubstr(words));
+    EXPECT_THAT(trouble(), HasSubstr("Install the same release on every host"));
+    expire_refused_stream(base::monotonic_ns() + 60'000'000'000);
+    EXPECT_EQ(trouble(), "none");
+  }
+}
+
 TEST_F(CatchUpTest, TakesNoiseForNothing) {
   serve();
   test::Random random(3);

@@ -255,15 +255,15 @@ TEST_P(Seal, IsAnotherForEachNumber) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Ciphers, Seal,
-                         testing::Values(Cipher::aes_256_gcm, Cipher::chacha20_poly1305, Cipher::renewed_aes_256_gcm));
+                         testing::Values(Cipher::aes_256_gcm, Cipher::chacha20_poly1305));
 
 // The expected bytes were computed from the formula in PROTOCOL.md, with another library.
 TEST(RenewedKey, DependsOnTheGenerationOfTheDatagram) {
-  if (!can_use(Cipher::renewed_aes_256_gcm)) GTEST_SKIP() << "not on this machine";
+  if (!can_use(Cipher::aes_256_gcm)) GTEST_SKIP() << "not on this machine";
   const DatagramKey key(key_of(1), 2, 3, 4);
   const auto tag_of = [&](uint64_t generation) {
     std::array<uint64_t, 2> tag{};
-    key.seal(Cipher::renewed_aes_256_gcm, generation * kDatagramsPerAesKey, {}, {}, std::as_writable_bytes(std::span(tag)).data());
+    key.seal(Cipher::aes_256_gcm, generation * kDatagramsPerAesKey, {}, {}, std::as_writable_bytes(std::span(tag)).data());
     return tag[0];
   };
   EXPECT_EQ(tag_of(1), 0x7723bb2dcf5a696u);

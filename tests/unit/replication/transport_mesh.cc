@@ -28,6 +28,12 @@ class MutantScope {
   ~MutantScope() { base::probes.mutant = Mutant::none; }
 };
 
+// Lets the nodes meet, and learn whom their multicast reaches.
+void settle(Mesh& mesh) {
+  mesh.introduce();
+  mesh.run_for(100 * kMs);
+}
+
 // So many entries of so many bytes, one each 100 us; then until all have them.
 void stream(Mesh& mesh, MeshLeader& leader, int entries, uint32_t bytes,
             int64_t patience_ns = 20 * kSecond) {
@@ -46,7 +52,7 @@ void stream(Mesh& mesh, MeshLeader& leader, int entries, uint32_t bytes,
 TEST(Transport, SendsEntriesOnceForAllFollowers) {
   for (const uint64_t nodes : {3, 5}) {
     Mesh mesh({.nodes = nodes});
-    mesh.introduce();
+    settle(mesh);
     std::vector<uint64_t> followers;
     for (uint64_t node = 2; node <= nodes; ++node) followers.push_back(node);
     MeshLeader leader(mesh, 1, followers);
@@ -206,7 +212,7 @@ TEST(Transport, AsksForNothingThatIsOnlyLate) {
 
 TEST(Transport, RepairsOnceWhatAllHaveMissed) {
   Mesh mesh({.nodes = 4});
-  mesh.introduce();
+  settle(mesh);
   MeshLeader leader(mesh, 1, {2, 3, 4});
   stream(mesh, leader, 10, 1000);
   mesh.is_cut = [](uint64_t from, uint64_t, bool) { return from == 1; };
@@ -259,7 +265,7 @@ TEST(Transport, HealsALostReferenceByTheNext) {
 // How much repair a follower gets who lost all that is new and asks for it.
 uint64_t repaired_in_100_ms() {
   Mesh mesh({});
-  mesh.introduce();
+  settle(mesh);
   MeshLeader leader(mesh, 1, {2, 3});
   for (int i = 0; i < 100; ++i) leader.append(200'000);  // 20 MB that it does not get
   mesh.is_cut = [](uint64_t, uint64_t to, bool is_multicast) { return to == 2 && is_multicast; };
@@ -353,6 +359,7 @@ TEST_F(Believed, IsNobodyWithAnotherKey) {
 }
 
 TEST_F(Believed, IsNobodyOfAnotherClusterOrNode) {
+  const uint64_t replayed = counts().dropped_replayed;
   DatagramHeader other = header_of(1);
   other.cluster = 78;
   mesh.inject(2, sealed(mesh.key, other, message));
@@ -363,7 +370,7 @@ TEST_F(Believed, IsNobodyOfAnotherClusterOrNode) {
   EXPECT_EQ(counts().dropped_foreign, 4u);
   other = header_of(2), other.boot = mesh.options_of(2).boot;
   mesh.inject(2, sealed(mesh.key, other, message));  // itself: an echo
-  EXPECT_EQ(counts().dropped_replayed, 1u);
+  EXPECT_EQ(counts().dropped_replayed, replayed + 1);
   EXPECT_EQ(delivered, 0u);
 }
 
@@ -382,8 +389,25 @@ TEST_F(Believed, IsNobodyOfAnotherVersion) {
   EXPECT_EQ(delivered, 0u);
 }
 
+TEST_F(Believed, IsNoClusterThatSharesTheNameAndTheMulticastAddress) {
+  ClusterKey other_key = mesh.key;
+  other_key.bytes[31] ^= std::byte{1};
+  DatagramHeader other = header_of(1);
+  other.destination = kToAll, other.boot = 5;
+  mesh.inject(2, sealed(other_key, other, message));
+  other.sender = 9;
+  mesh.inject(2, sealed(other_key, other, message));
+  other.sender = 1, other.version = kWireVersion + 1;
+  mesh.inject(2, sealed(other_key, other, message));
+  EXPECT_EQ(counts().dropped_foreign, 3u);
+  EXPECT_EQ(counts().dropped_forged + counts().dropped_newer, 0u);
+  EXPECT_TRUE(mesh.transport(2).refusals().empty());
+  EXPECT_EQ(delivered, 0u);
+}
+
 TEST_F(Believed, IsNothingThatWasSpoiledOrCut) {
   const Bytes good = sealed(mesh.key, header_of(1), message);
+  const uint64_t replayed = counts().dropped_replayed;
   for (size_t bit = 0; bit < good.size() * 8; ++bit) {
     Bytes spoiled = good;
     spoiled[bit / 8] ^= static_cast<std::byte>(1u << bit % 8);
@@ -395,7 +419,7 @@ TEST_F(Believed, IsNothingThatWasSpoiledOrCut) {
   const TransportCounts& c = counts();
   EXPECT_EQ(c.dropped_forged + c.dropped_foreign + c.dropped_malformed + c.dropped_replayed +
                 c.dropped_newer,
-            good.size() * 9);
+            replayed + good.size() * 9);
   mesh.inject(2, good);
   EXPECT_EQ(delivered, 1u);
 }
@@ -443,6 +467,7 @@ TEST_F(Believed, IsTheNewRunOfAPeerAndNotTheOld) {
 }
 
 TEST_F(Believed, IsNoRunThatDidNotAnswer) {
+  const uint64_t before = counts().dropped_replayed;
   DatagramHeader other = header_of(1);
   other.boot = 5;  // sealed well, of a run that never was, or was recorded whole
   mesh.inject(2, sealed(mesh.key, other, message));
@@ -453,7 +478,7 @@ TEST_F(Believed, IsNoRunThatDidNotAnswer) {
   other.seq = 1003;
   mesh.inject(2, sealed(mesh.key, other, message));
   EXPECT_EQ(delivered, 0u);
-  EXPECT_EQ(counts().dropped_replayed, 3u);
+  EXPECT_EQ(counts().dropped_replayed, before + 3);
 }
 
 TEST(Transport, RefusesAnotherShape) {
@@ -512,6 +537,73 @@ TEST(Transport, FallsBackToUnicastWhileMulticastIsSilent) {
     EXPECT_TRUE(all_arrive_within_ms(1));
   }
   EXPECT_EQ(leader.fault(), "");
+}
+
+TEST(Transport, LosesNothingFromTheStartWhereMulticastDoesNotArrive) {
+  for (const bool only_one : {true, false}) {
+    Mesh mesh({});
+    mesh.is_cut = [=](uint64_t, uint64_t to, bool is_multicast) {
+      return is_multicast && (to == 3 || !only_one);
+    };
+    mesh.introduce();
+    MeshLeader leader(mesh, 1, {2, 3});
+    for (int i = 0; i < 100; ++i) {
+      leader.append(500);
+      leader.beat();
+      mesh.run_for(2 * kMs);
+      ASSERT_TRUE(leader.all_have_all()) << i;
+    }
+    EXPECT_EQ(mesh.transport(1).counts().repairs_sent, 0u);
+    EXPECT_EQ(mesh.transport(1).deaf_peers().size(), only_one ? 1u : 2u);
+    EXPECT_EQ(leader.fault(), "");
+  }
+}
+
+TEST(Transport, DoesNotTrustMulticastThatCarriesOnlySmallDatagrams) {
+  Mesh mesh({});
+  size_t bytes = 0;
+  mesh.tap = [&](uint64_t, uint64_t, const Bytes& datagram) { bytes = datagram.size(); };
+  mesh.is_cut = [&](uint64_t, uint64_t, bool is_multicast) { return is_multicast && bytes > 600; };
+  settle(mesh);
+  MeshLeader leader(mesh, 1, {2, 3});
+  stream(mesh, leader, 100, 1000, kMs);
+  EXPECT_TRUE(leader.all_have_all());
+  EXPECT_EQ(mesh.transport(1).counts().repairs_sent, 0u);
+}
+
+TEST(Transport, NoticesTheLossOfMulticastWhileIdleAndThenProbesRarely) {
+  Mesh mesh({});
+  settle(mesh);
+  ASSERT_FALSE(mesh.transport(1).is_falling_back());
+  uint64_t probes = 0;
+  mesh.is_cut = [&](uint64_t from, uint64_t to, bool is_multicast) {
+    probes += is_multicast && from == 1 && to == 2;
+    return is_multicast;
+  };
+  mesh.run_for(kSecond + 200 * kMs);
+  EXPECT_EQ(mesh.transport(1).deaf_peers(), (std::vector<uint64_t>{2, 3}));
+  mesh.run_for(10 * kSecond);
+  probes = 0;
+  mesh.run_for(5 * kSecond);
+  EXPECT_EQ(probes, 5u);
+  mesh.is_cut = nullptr;
+  mesh.run_for(kSecond + 100 * kMs);
+  EXPECT_FALSE(mesh.transport(1).is_falling_back());
+}
+
+TEST(Transport, SendsNoMulticastInUnicastMode) {
+  Mesh mesh({.is_multicast = false});
+  uint64_t multicasts = 0;
+  mesh.is_cut = [&](uint64_t, uint64_t, bool is_multicast) {
+    multicasts += is_multicast;
+    return false;
+  };
+  settle(mesh);
+  MeshLeader leader(mesh, 1, {2, 3});
+  stream(mesh, leader, 100, 500);
+  EXPECT_TRUE(leader.all_have_all());
+  EXPECT_EQ(multicasts, 0u);
+  EXPECT_FALSE(mesh.transport(1).is_falling_back());
 }
 
 TEST(Transport, DoesNotFallBackForAPeerThatIsGone) {

@@ -182,6 +182,20 @@ TEST_F(Sockets, AreNotWokenByAnotherGroupOnTheSamePort) {
   EXPECT_EQ(take(**b, kSecond / 20), Texts{});
 }
 
+TEST_F(Sockets, CarryUnicastOnAHostThatCannotJoinTheGroup) {
+  auto unjoinable = options(1);
+  unjoinable.interface = "192.0.2.1";  // No interface has this address, and nothing is sent to it.
+  const auto a = UdpNetwork::open(unjoinable);
+  const auto b = open(2);
+  ASSERT_TRUE(a && b);
+  ASSERT_FALSE((*a)->has_group());
+  (*a)->multicast(datagram("dropped"));
+  (*a)->unicast(2, datagram("to b"));
+  (*a)->flush();
+  EXPECT_EQ(take(*b), Texts{"to b"});
+  EXPECT_EQ(take(*b, kSecond / 20), Texts{});
+}
+
 TEST_F(Sockets, WakeFromAnotherThread) {
   const auto a = open(1);
   std::thread waker([&] { a->wake(); });

@@ -204,8 +204,8 @@ TEST(Wire, HasTheBytesThatTheProtocolSays) {
          std::span<std::byte, kHeaderBytes>(header));
   EXPECT_EQ(hex(header),
             "43425250"
+            "04"
             "03"
-            "01"
             "0607"
             "0100000000000000"
             "0200000000000000"
@@ -279,7 +279,7 @@ TEST(Wire, HasTheBytesOfAHandOver) {
   EXPECT_EQ(hex(encoded(LeadWantedWithout{1, 2})), "1b100001000000000000000200000000000000");
 }
 
-// What lets an upgrade roll: no frame of this version ever changes, and new kinds are skipped.
+// What lets an upgrade roll: no frame changes unless kWireVersion does.
 TEST(Wire, KeepsEveryFrameOfThisVersion) {
   std::string all;
   for (const Frame& frame : one_of_each())
@@ -287,13 +287,14 @@ TEST(Wire, KeepsEveryFrameOfThisVersion) {
   EXPECT_EQ(base::hash_bytes(all.data(), all.size()), 8735064256735520157u) << all;
 }
 
-TEST(Wire, SkipsTheKindsOfLaterReleases) {
+TEST(Wire, RefusesUnknownKinds) {
   for (size_t kind = 0; kind < 256; kind += kind == 0 ? std::variant_size_v<Frame> + 1 : 1) {
     Bytes bytes = encoded(Received{1, 2, 3});
     bytes[0] = static_cast<std::byte>(kind);
     std::ranges::copy(encoded(ProbeSeenFrame{6}), std::back_inserter(bytes));
-    const auto frame = decoded(bytes);
-    EXPECT_EQ(frame && std::holds_alternative<ProbeSeenFrame>(*frame), kind != 0) << kind;
+    FrameReader reader(bytes);
+    EXPECT_FALSE(reader.next()) << kind;
+    EXPECT_TRUE(reader.is_malformed()) << kind;
   }
 }
 

@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "daemon/cluster/name_lookup.h"
+#include "daemon/cluster/other_release.h"
 
 namespace casbook::daemon {
 
@@ -29,6 +30,14 @@ Error broken(const char* call, int error_number) {
 
 Error not_believed(const char* why) {
   return {.code = Code::no_permission, .detail = std::string("catch-up connection: ") + why};
+}
+
+// Returns an error if the hello or welcome is of another wire version.
+Result<void> expect_own_version(std::span<const std::byte> greeting) {
+  const auto version = SealedStream::version_of(greeting);
+  if (!version || *version == transport::kWireVersion) return {};
+  return Error{.code = *version > transport::kWireVersion ? Code::format_newer : Code::format_older,
+               .detail = "the peer of a catch-up connection " + explain_other_release(*version)};
 }
 
 // The socket, and until when.
@@ -143,9 +152,16 @@ Result<CatchUpChannel> CatchUpChannel::connect(const std::string& address,
   const Waiting steps = waiting(*opened, options, options.handshake_time);
   if (auto done = steps.write(stream.hello()); !done) return done.error();
   std::array<std::byte, transport::kStreamWelcomeBytes> welcome;
-  if (auto done = steps.read(welcome); !done) return done.error();
+  if (auto done = steps.read(welcome); !done) {
+    Error error = done.error();
+    if (error.code == Code::io_error)
+      error.detail += ". Check that the peer has the same cluster.id and release as this host";
+    return error;
+  }
+  if (auto own = expect_own_version(welcome); !own)
+    return Error{.code = Code::no_permission, .detail = own.error().detail};
   if (!stream.take_welcome(welcome))
-    return not_believed("the peer has a different key, node ID or protocol version");
+    return not_believed("the peer has a different key or node ID");
   if (auto done = steps.write(stream.proof()); !done) return done.error();
   return CatchUpChannel(std::move(*opened), std::move(stream), options, name.server);
 }
@@ -161,13 +177,12 @@ Result<CatchUpChannel> CatchUpChannel::accept(OsFile socket, const transport::Cl
   const Waiting steps = waiting(socket, options, options.handshake_time);
   std::array<std::byte, transport::kStreamHelloBytes> hello;
   if (auto done = steps.read(hello); !done) return done.error();
-  auto stream = SealedStream::accept(keys, name, hello);
-  if (!stream) {
-    const auto version = SealedStream::version_of(hello);
-    if (version && *version > transport::kStreamVersion)
-      return not_believed("the peer uses a newer version of the protocol. Upgrade this host");
-    return not_believed("the peer's handshake is for a different cluster, node or key");
+  if (auto own = expect_own_version(hello); !own) {
+    (void)!steps.write(SealedStream::refuse_version());
+    return own.error();
   }
+  auto stream = SealedStream::accept(keys, name, hello);
+  if (!stream) return not_believed("the peer's handshake is for a different cluster, node or key");
   if (auto done = steps.write(stream->welcome()); !done) return done.error();
   std::array<std::byte, transport::kStreamProofBytes> proof;
   if (auto done = steps.read(proof); !done) return done.error();

@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/sleep.h"
+#include "daemon/cluster/other_release.h"
 #include "daemon/cluster/run_transfer.h"
 #include "maintenance/host/throttle.h"
 #include "support/event_log.h"
@@ -86,7 +87,12 @@ void CatchUpServer::serve(OsFile socket, const MustStop& must_stop) {
   auto channel = CatchUpChannel::accept(
       std::move(socket), keys(),
       {.cluster = options_.cluster, .client = 0, .server = options_.node}, channel_options);
-  if (!channel) return count([](Counts& counts) { ++counts.dropped; });
+  if (!channel) {
+    const Error& error = channel.error();
+    if (error.code == Code::format_newer || error.code == Code::format_older)
+      report_refused_stream(error.detail, base::monotonic_ns());
+    return count([](Counts& counts) { ++counts.dropped; });
+  }
   std::vector<std::byte> plain;
   bool is_last = false;
   const auto received = channel->receive(plain, is_last);

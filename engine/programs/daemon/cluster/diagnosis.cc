@@ -4,6 +4,7 @@
 #include <sstream>
 
 #include "daemon/cluster/host_settings.h"
+#include "daemon/cluster/other_release.h"
 
 namespace casbook::daemon {
 
@@ -51,6 +52,7 @@ void Diagnosis::look(const replicate::Node& node, const transport::ClusterKeys& 
                      int64_t now_ns) {
   if (now_ns < next_ns_) return;
   next_ns_ = now_ns + kDiagnosisEveryNs;
+  expire_refused_stream(now_ns);
   const auto before = std::exchange(standing_, {});
   auto refusals = node.transport().refusals();
   const auto members = node.nodes();
@@ -124,8 +126,7 @@ void Diagnosis::explain(const Peer& peer, const Refusal& refusal,
                            settings_beyond(settings_, refusal.text) +
                            ". On the misconfigured host, correct the configuration, " +
                            kHowToEmpty +
-                           ", and restart its daemon. If the format differs, also set join = true. "
-                           "A new journal has format 10 if arena.memory_max is set");
+                           ", and restart its daemon. If the format differs, also set join = true");
     }
     case Refusal::Reason::disk: {
       const std::string advice =
@@ -152,13 +153,7 @@ void Diagnosis::explain_version(const Peer& peer, uint64_t version) {
   const bool is_newer = version > transport::kWireVersion;
   const auto& [name, subject] =
       *standing_.emplace(is_newer ? "newer_node" : "older_node", std::to_string(peer.id)).first;
-  const std::string text =
-      peer.name() +
-      (is_newer
-           ? " runs a later release, which cannot work with this host's release " CASBOOK_VERSION
-             ". Upgrade this host"
-           : " runs release 0.1, which cannot work with this host's release " CASBOOK_VERSION
-             ". Upgrade that node, and restart its daemon");
+  const std::string text = peer.name() + " " + explain_other_release(version);
   raise_trouble({name, subject, is_newer ? Severity::error : Severity::warn, text},
                 {{"node", peer.id},
                  {"address", peer.address},

@@ -29,7 +29,7 @@ void NetworkWatch::tell_deaf(const std::vector<uint64_t>& deaf) {
   if (deaf.empty())
     log_event(Severity::info, "multicast_heard");
   else
-    log_event(Severity::warn, "multicast_silent", {{"nodes", list_of(deaf)}});
+    log_event(Severity::info, "multicast_silent", {{"nodes", list_of(deaf)}});
 }
 
 // As configured when it begins: that is no news.

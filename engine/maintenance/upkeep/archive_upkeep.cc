@@ -6,6 +6,7 @@
 #include "log/incarnations.h"
 #include "maintenance/host/journal_place.h"
 #include "maintenance/host/troubles.h"
+#include "maintenance/upkeep/disk_forecast.h"
 #include "spill/spare_runs.h"
 
 namespace casbook::daemon {
@@ -20,6 +21,7 @@ constexpr int64_t kUpkeepRetryNs = 1'000'000'000;
 ArchiveUpkeep::~ArchiveUpkeep() {
   job_.stop();
   clear_trouble("archive_not_tidied");
+  publish_disk_forecast({});
 }
 
 void ArchiveUpkeep::begin_if_due() {
@@ -62,6 +64,8 @@ Result<void> ArchiveUpkeep::compact() {
   const auto listing = catalog_->list_afresh();
   if (!listing) return listing.error();
   const history::StoredRecords& stored = (*listing)->stored();
+  publish_disk_forecast(
+      forecast_disks(list_growing_folders(directory, stored, base::wall_clock_ms())));
   if (cold) cold = stored.cold_state();
   const auto keep_spare_runs = [&] {
     return spill::keep_spare_runs(catalog_->core()->store, directory, stored.dropped_lsn(),

@@ -1,4 +1,5 @@
-// Decides when the archive is compacted, and compacts it in a thread of its own.
+// Decides when the archive is compacted, and compacts it in a thread of its own. That thread also
+// forecasts when the disk will be full.
 #pragma once
 
 #include "history/catalog.h"

@@ -84,7 +84,7 @@ groups:
           runbook: /usr/share/casbook/RUNBOOK.md#first-look
 
       - alert: CasbookWarning
-        expr: casbook_trouble{severity="warn", name!~"io_uring_refused|direct_io_unavailable|clock_disagrees|payment_window_filling|terms_low|certificate_expiring|divergence_evidence"} == 1
+        expr: casbook_trouble{severity="warn", name!~"io_uring_refused|direct_io_unavailable|clock_disagrees|payment_window_filling|disk_filling|terms_low|certificate_expiring|divergence_evidence"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -139,6 +139,15 @@ groups:
           summary: "Book {{ $labels.book }}{{ with $labels.group_id }} (group {{ . }}){{ end }} keeps changing its leader or restarting"
           action: "Check the daemons' logs for restarts, and look for packet loss and overloaded hosts. If the hosts are only slow, raise cluster.election_timeout."
           runbook: /usr/share/casbook/RUNBOOK.md#first-look
+
+      - alert: CasbookDiskFilling
+        expr: casbook_disk_full_seconds < 30 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The history of book {{ $labels.book }} on {{ $labels.instance }} will fill its disk in {{ $value | humanizeDuration }}"
+          action: "Run casbook status, which names the disk. Enlarge it, move old history with journal.cold_directory, or run casbook journal drop-history."
+          runbook: /usr/share/casbook/RUNBOOK.md#a-full-disk
 
       - alert: CasbookTermsLow
         expr: casbook_terms_left < 8192

@@ -19,6 +19,7 @@
 #include "lease/listing.h"
 #include "maintenance/host/history_lag.h"
 #include "maintenance/host/troubles.h"
+#include "maintenance/upkeep/disk_forecast.h"
 #include "shared/lease_holders.h"
 
 namespace casbook::daemon {
@@ -356,6 +357,9 @@ std::string format_metrics(const std::string& book, const std::shared_ptr<api::C
   add_gateways(figures, context.gateways);
   if (!core) return figures.text();
   add_group(figures, *core, context.cluster_id);
+  figures.add("disk_full_seconds",
+              "Estimated time until the book's history fills its disk, and at most a year",
+              read_published_disk_forecast().count());
   const BookActivity activity = BookAccess::wrap(core).activity();
   const arena::Mapping& mapping = *core->mapping;
   add_activity(figures, activity);

@@ -1,7 +1,6 @@
 """A host: an address, folders and a configuration for one book, with a daemon and a gateway."""
 import json
 import os
-import re
 import shlex
 import subprocess
 from pathlib import Path
@@ -13,10 +12,6 @@ from .process import Process, run
 from .workspace import Owner, make_folder
 
 H = TypeVar("H", bound="Host")
-
-_READ_BY_NAME = re.compile(r"(?!.*(://|--(memory|durable|quorum|linearizable)))"
-                           r"(balance|statement|history|config (get|history)|payment search|"
-                           r"(account|config|file|hold|lease|ledger|payment) (show|list)) ")
 
 
 class Gateway(Process):
@@ -36,7 +31,6 @@ class Host:
     daemon: Process
     gateway: Gateway
     gateway_class = Gateway
-    confirms_reads = True  # The commands of earlier releases do not.
 
     def __init__(self, owner: Owner, program: Path, book: str, node: int = 0) -> None:
         """`node` is the host's id in its cluster, or 0 if it has no cluster."""
@@ -69,7 +63,10 @@ class Host:
             self.configure(f"{table}.{key} = {json.dumps(value, ensure_ascii=False)}")
 
     def configure_group(self, hosts: Sequence["Host"], name: str = "", election_timeout: str = "600ms") -> None:
-        """Makes it a member of the cluster of these hosts. All clusters of one owner share a key."""
+        """Makes it a member of the cluster of these hosts. All clusters of one owner share a key.
+
+        It sends no multicast, because all clusters of this machine would receive each other's entries.
+        """
         key = self.owner.folder / "key"
         if not key.exists():
             self.run(f"cluster keygen {shlex.quote(str(key))}")
@@ -85,7 +82,7 @@ class Host:
     def format(self, *options: str) -> None:
         """Lets the daemon begin a book. A failure is left for the daemon to report.
 
-        The command also fails where none is needed: on a journal, on a joining host, and in an earlier release.
+        The command also fails where none is needed: on a journal and on a joining host.
         """
         self._is_formatted |= run(self.program, "format", self.config, *options, code=None, env=self.env).returncode == 0
 
@@ -138,9 +135,6 @@ class Host:
         """Runs the command `casbook LINE` on this host."""
         if line.startswith("serve ") and str(self.config) in line:
             self.format_once()
-        is_confirmed_read = self.confirms_reads and self.node and _READ_BY_NAME.match(line)
-        if is_confirmed_read and "forward = true" not in self.config.read_text():
-            line += " --memory"  # Such a follower can show only its own copy.
         return run(self._command, *shlex.split(line), code=code, env=self.env, **options)
 
     def ask(self, line: str, code: int | None = 0) -> list[Any]:

@@ -3,7 +3,7 @@ import os
 import unittest
 
 from access import hashed
-from cases import CLIENTS, HERE, BookCase, payment
+from cases import CLIENTS, HERE, BookCase, Host, payment
 from forwarding import ForwardingCase
 from harness.wire import fields
 from scene import run, until
@@ -192,7 +192,13 @@ class Imitated(BookCase):
             self.assert_refused(self.redis(request), error)
 
 
+class FixedHost(Host):
+    arena_limits = {**Host.arena_limits, "memory_max": "1MiB"}
+
+
 class FullTable(BookCase):
+    host_class = FixedHost
+
     def test_a_lock_is_released_without_its_signal(self):
         lock = HashLock(self.redis, "job")
         lock.take()

@@ -71,7 +71,7 @@ class Divergence(Scene):
         self.refused(host, "resize till --accounts 5000")
 
     def test_no_host_rebuilds_or_recovers_past_a_divergent_record(self) -> None:
-        group = self.served_group()
+        group = self.served_group(cluster_keys="rebuild_diverged = false")
         group.run(LARGE_PAYMENT)
         leader = pay_from_flipped_balance(group)
         for host in group:

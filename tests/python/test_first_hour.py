@@ -122,7 +122,7 @@ class FirstHour(Scene):
         said = first.ask("init shop --nodes 127.0.0.1,127.0.0.2,127.0.0.3:7500 --dir /run/shared", user="ann")
         for node, machine in enumerate(machines, 1):
             # These hosts share a processor and a disk with other tests.
-            machine.type(f"cd shop-hosts/{node}; sed -i '/^mode = .unicast/a election_timeout = \"1s\"' shop.toml")
+            machine.type(f"cd shop-hosts/{node}; sed -i '/^key_file = /a election_timeout = \"1s\"' shop.toml")
             machine.type(f"sed -i s/:9464/:946{node}/ shop-hosts/{node}/shop.toml")  # and one network
             machine.type(f"cd shop-hosts/{node}; {said['next']}")
         for line in FIRST_PAYMENT[2:]:

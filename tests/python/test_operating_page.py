@@ -59,7 +59,7 @@ class OperatingPage(Administrator):
         self.expect_available("alice", "26.00")
 
         self.hosts = machines
-        first.type("sed -i 's/^memory_max = \"[^\"]*/memory_max = \"777MiB/' /etc/casbook/shop.toml")
+        first.type("sed -i 's/^#memory_max = \"[^\"]*/memory_max = \"777MiB/' /etc/casbook/shop.toml")
         self.follow("From one host to a cluster")
         for host in self.hosts:
             self.assertIn('memory_max = "777MiB"', host.type("cat /etc/casbook/shop.toml").stdout)

@@ -24,6 +24,7 @@ class ClusterDivergence : public testing::Test {
     if (!hosts_.are_there()) GTEST_SKIP() << "no hosts here: " << hosts_.why_not();
     ClusterPlan plan;
     plan.arena = "accounts = 64\npayments = 20000\nrecords = 4096\nleases = 32\nsessions = 16\n";
+    plan.cluster = "rebuild_diverged = false\n";
     daemons_.emplace(hosts_, instrumented_command_path(), plan);
     daemons_->start_all();
     for (uint32_t host = 1; host <= hosts_.count(); ++host)

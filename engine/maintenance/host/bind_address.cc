@@ -22,15 +22,11 @@ Result<SocketAddress> find_bind_address(const ClusterConfig& cluster) {
   // A kernel may lack IPv6. It is asked once, so that all callers get the same address.
   static const bool has_ipv6 =
       transport::open_socket_for(both, SOCK_DGRAM).is_open() || errno != EAFNOSUPPORT;
-  if (has_ipv6 && !cluster.is_multicast) return both;
+  if (has_ipv6) return both;
   return *SocketAddress::parse("0.0.0.0", own->port);
 }
 
 std::string explain_unreachable(const ClusterConfig& cluster, const SocketAddress& peer) {
-  if (cluster.is_multicast && peer.is_v6())
-    return peer.text() +
-           " is an IPv6 address, but multicast works over IPv4 only. Set mode = \"unicast\" in "
-           "[cluster] on all hosts";
   const auto bound = find_bind_address(cluster);
   CASBOOK_ASSERT(bound);
   if (bound->can_reach(peer)) return {};

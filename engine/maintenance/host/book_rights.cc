@@ -59,7 +59,7 @@ Result<void> restrict_journal(const std::string& directory, journal::Readers rea
 Result<arena::CreateRequest> plan_book(const Config& config, std::optional<uint64_t> hash_seed) {
   auto request = api::plan_arena(config.book, config.create, hash_seed);
   if (request && !config.has_mode) request->mode.reset();
-  if (request && config.memory_bytes_max != 0 && !hash_seed) api::reserve_for_growth(*request);
+  if (request && !hash_seed) api::reserve_for_growth(*request);
   return request;
 }
 

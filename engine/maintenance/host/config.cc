@@ -23,6 +23,7 @@
 #include "base/window.h"
 #include "journal/format.h"
 #include "maintenance/host/bind_address.h"
+#include "maintenance/host/memory_defaults.h"
 #include "support/listen_address.h"
 #include "transport/udp_address.h"
 
@@ -70,8 +71,6 @@ class Section {
   }
 
   bool has(const char* key) const { return table_ && table_->contains(key); }
-  // Accepts a key that stored configurations have, and that has no effect.
-  void ignore(const char* key) { ignored_.emplace_back(key); }
   void text(const char* key, std::string& into) {
     if (const toml::node* node = take(key)) {
       if (const auto value = node->value_exact<std::string>())
@@ -168,7 +167,7 @@ class Section {
       const std::string_view key = entry.first.str();
       const auto is = [key](std::string_view known) { return known == key; };
       if (std::none_of(known_.begin(), known_.end(), is) &&
-          std::none_of(ignored_.begin(), ignored_.end(), is) &&
+          !std::ranges::contains(migration::kDeletedKeys, path(key), &migration::DeletedKey::key) &&
           std::none_of(tables.begin(), tables.end(), is))
         note({path(key), "unknown key, expected one of " + list_known(tables)});
     }
@@ -198,7 +197,7 @@ class Section {
   const toml::table* table_ = nullptr;
   std::string name_;
   MaybeFault& fault_;
-  std::vector<std::string> known_, ignored_;
+  std::vector<std::string> known_;
 };
 
 void read_arena(const toml::table& file, Config& config, MaybeFault& fault) {
@@ -256,7 +255,6 @@ void read_cluster(const toml::table& file, ClusterConfig& cluster, MaybeFault& f
   section.bytes("lag_soft_bytes", cluster.lag_soft_bytes);
   section.bytes("lag_hard_bytes", cluster.lag_hard_bytes);
   section.bytes("digest_bytes_per_second", cluster.digest_bytes_per_second);
-  section.flag("forward", cluster.forwards);
   section.number("preferred_leader", cluster.preferred_leader);
   section.flag("rebuild_diverged", cluster.rebuilds_diverged);
   section.refuse_others();
@@ -281,7 +279,6 @@ Config read_tables(const toml::table& file, MaybeFault& fault) {
   config.omits_archive = !journal.has("archive");
   journal.text("cold_directory", config.journal.cold_directory);
   journal.duration("cold_after", config.journal.cold_after);
-  journal.ignore("marker_file");
   journal.refuse_others();
   Section checkpoint(file, "checkpoint", fault);
   checkpoint.bytes("every_bytes", config.checkpoint.every_bytes);
@@ -303,6 +300,8 @@ Config read_tables(const toml::table& file, MaybeFault& fault) {
   Section log(file, "log", fault);
   log.text("level", config.log_level);
   log.refuse_others();
+  for (const migration::DeletedKey& deleted : migration::kDeletedKeys)
+    if (file.at_path(deleted.key)) config.deleted_keys.push_back(deleted);
   return config;
 }
 
@@ -400,11 +399,6 @@ MaybeFault find_fault_of_binding(const ClusterConfig& cluster) {
                      base::quoted(cluster.bind)};
   if (const std::string why = explain_unreachable(cluster, *bound); !why.empty())
     return Fault{cluster.bind.empty() ? "cluster.nodes" : "cluster.bind", why};
-  const auto group = transport::parse_member_address("", cluster.group);
-  if (cluster.is_multicast && group &&
-      *bound == transport::SocketAddress::parse("0.0.0.0", group->port))
-    return Fault{"cluster.group", "expected another port than " + std::to_string(group->port) +
-                                      ", on which this node listens at all of its addresses"};
   for (const raft::Server& server : cluster.nodes) {
     const auto ip = transport::parse_ip_address("", server.address);
     if (!ip || server.id == cluster.node) continue;
@@ -432,7 +426,7 @@ MaybeFault find_fault_of_cluster(const ClusterConfig& cluster) {
                  "expected the path of a key file. Create one with `casbook cluster keygen FILE`"};
   if (!transport::parse_group_address("", cluster.group))
     return Fault{"cluster.group",
-                 "expected a multicast address with a port, like \"239.192.7.1:7401\", got " +
+                 "expected a multicast address with a port, like \"239.192.7.1:7399\", got " +
                      base::quoted(cluster.group)};
   const Range ranges[] = {
       {"cluster.election_timeout", ms_of(cluster.election_timeout), 50, 60'000, as_duration},
@@ -536,6 +530,7 @@ Result<Config> read_config(const std::string& path) {
     Config config = read_tables(file, fault);
     if (!fault) fault = find_fault(config);
     if (fault) return fault_in(path, file, *fault);
+    complete_memory_max(config);
     std::ostringstream text;
     text << toml::toml_formatter(file, toml::format_flags::indent_array_elements) << '\n';
     config.text = text.str();

@@ -7,6 +7,7 @@
 
 #include <casbook/book.h>
 
+#include "migration/deleted_keys.h"
 #include "raft/rules.h"
 
 namespace casbook::daemon {
@@ -53,8 +54,9 @@ struct ClusterConfig {
   std::vector<raft::Server> nodes{};
   std::string bind{};                      // for UDP and TCP; empty: see bind_address.h
   std::string interface {};                // its address, for multicast; empty: that of the node
-  std::string group = "239.192.7.1:7401";
-  bool is_multicast = true;
+  // The port is below the nodes' usual ones, which a node with a wildcard could not bind beside it.
+  std::string group = "239.192.7.1:7399";
+  bool is_multicast = true;  // to each node that it reaches; false: to none
   std::string key_file{};
   // Without a sign of the leader for so long a node asks for votes. 50 ms to 60 s.
   std::chrono::milliseconds election_timeout{150};
@@ -69,9 +71,8 @@ struct ClusterConfig {
   uint64_t lag_soft_bytes = 16ull << 20, lag_hard_bytes = 256ull << 20;
   // Of cells that are compared with the other nodes' while this one leads. Up to 1 GiB; 0: none are.
   uint64_t digest_bytes_per_second = 8ull << 20;
-  bool forwards = false;          // the leader carries out the calls of this host's processes
   uint64_t preferred_leader = 0;  // the node to which this one hands the lead; 0: none
-  bool rebuilds_diverged = false;  // this host replaces a diverged book without an operator
+  bool rebuilds_diverged = true;   // this host replaces a diverged book without an operator
 
   bool is_set() const { return !id.empty(); }
 };
@@ -87,9 +88,12 @@ struct Config {
   bool has_mode = false;   // create.mode was configured: it wins over one that the journal recorded
   bool omits_window = false;   // arena.window is left to its default
   bool omits_archive = false;  // journal.archive is left to its default
+  bool omits_memory_max = false;  // arena.memory_max has this host's default
+  std::vector<migration::DeletedKey> deleted_keys{};  // those that the file has
   std::vector<std::string> arena_keys{};  // the keys that the file's table [arena] has
   bool has_gateway = false;               // the file has a table [gateway]
-  // Tables grow while the old and the new file together have at most this size. 0: none grows.
+  // Tables grow while the book has at most this size. read_config() and serve() replace 0 with
+  // the default (memory_defaults.h).
   uint64_t memory_bytes_max = 0;
   JournalConfig journal{};
   CheckpointConfig checkpoint{};

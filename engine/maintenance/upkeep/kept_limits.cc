@@ -28,17 +28,16 @@ std::vector<ComparedLimit> compare_limits(const Config& config, const arena::Map
   if (!configured || !by_default) return {};
   const arena::Geometry& wanted = configured->geometry;
   const arena::Geometry& usual = by_default->geometry;
-  const bool grows = config.memory_bytes_max != 0;
   std::vector<ComparedLimit> limits{
-      {"accounts", wanted.accounts, usual.accounts, book.capacity(GrowingTable::accounts), grows},
-      {"ledgers", wanted.ledgers, usual.ledgers, book.capacity(GrowingTable::ledgers), grows},
-      {"leases", wanted.leases, usual.leases, book.capacity(GrowingTable::leases), grows},
+      {"accounts", wanted.accounts, usual.accounts, book.capacity(GrowingTable::accounts), true},
+      {"ledgers", wanted.ledgers, usual.ledgers, book.capacity(GrowingTable::ledgers), true},
+      {"leases", wanted.leases, usual.leases, book.capacity(GrowingTable::leases), true},
       {"payments", wanted.payments, usual.payments, kept.payments},
       {"sessions", wanted.sessions, usual.sessions, kept.sessions},
       {"records", wanted.records, usual.records, kept.records},
       {"window", wanted.window_ms, usual.window_ms, kept.window_ms}};
   if (config.create.holds != 0 && wanted.hold_thousands != kept.hold_thousands)
-    limits.push_back({"holds", config.create.holds, 0, book.capacity(GrowingTable::holds), grows});
+    limits.push_back({"holds", config.create.holds, 0, book.capacity(GrowingTable::holds), true});
   return limits;
 }
 

@@ -11,6 +11,7 @@
 #include "maintenance/host/book_rights.h"
 #include "maintenance/host/formatting.h"
 #include "maintenance/host/journal_place.h"
+#include "maintenance/host/memory_defaults.h"
 #include "maintenance/host/start_check.h"
 #include "maintenance/host/troubles.h"
 #include "raft/libraft.h"
@@ -76,6 +77,7 @@ Result<Left> serve_as_node(const Config& config, journal::DirectoryStorage& stor
 
 Result<void> serve(const Config& at_start) {
   Config config = at_start;
+  complete_memory_max(config);
   const StopSignal stop;
   if (auto checked = check_config(config); !checked) return checked;
   if (config.cluster.is_set())

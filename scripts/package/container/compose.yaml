@@ -9,7 +9,7 @@ x-casbook: &casbook
 x-host: &host
   <<: *casbook
   depends_on: {key: {condition: service_completed_successfully}}
-  shm_size: 4g    # twice arena.memory_max; only what the book uses takes memory
+  shm_size: 4g    # the book grows to half of this, and only what it uses takes memory
   ipc: shareable  # give a paying container `ipc: service:host1`
   tmpfs: [/tmp]
   restart: on-failure
@@ -27,9 +27,6 @@ x-host: &host
                {id = 2, address = "172.28.74.12:7400"},
                {id = 3, address = "172.28.74.13:7400"}]
       key_file = "/var/lib/casbook-key/till.key"
-      forward = true
-      rebuild_diverged = true
-      mode = "unicast"
       election_timeout = "500ms"
       END
       exec casbook "$$0" /tmp/till.toml

@@ -39,8 +39,9 @@ TEST(BindAddress, IsTheConfiguredOneOrTheOwnIpAddressOrAWildcard) {
   EXPECT_EQ(find_bind_address(cluster_of("pay-1:7", "[::1]:8"))->text(), "[::1]:8");
   ClusterConfig named = cluster_of("pay-1:7");
   EXPECT_TRUE(find_bind_address(named)->is_wildcard());
+  const std::string without_multicast = find_bind_address(named)->text();
   named.is_multicast = true;
-  EXPECT_EQ(find_bind_address(named)->text(), "0.0.0.0:7");
+  EXPECT_EQ(find_bind_address(named)->text(), without_multicast);
 }
 
 TEST(BindAddress, IsCheckedWithTheConfiguration) {
@@ -52,10 +53,7 @@ TEST(BindAddress, IsCheckedWithTheConfiguration) {
   mixed.bind = "::";
   EXPECT_EQ(refusal_of(mixed), "accepted");
   mixed.is_multicast = true;
-  EXPECT_THAT(refusal_of(mixed), HasSubstr("mode = \"unicast\""));
-  ClusterConfig on_group_port = cluster_of("pay-1:7401");
-  on_group_port.is_multicast = true;
-  EXPECT_THAT(refusal_of(on_group_port), HasSubstr("cluster.group: expected another port"));
+  EXPECT_EQ(refusal_of(mixed), "accepted");
 }
 
 // Node 2 has a name, and the test answers its lookups. Nothing is sent.

@@ -4,7 +4,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "daemon/cluster/host_settings.h"
 #include "maintenance/host/config.h"
+#include "maintenance/host/memory_defaults.h"
 #include "maintenance/upkeep/checkpoints.h"
 #include "support/scratch_directory.h"
 #include "support/small_book.h"
@@ -56,6 +58,81 @@ TEST_F(DaemonConfig, ABookAndAJournalAreEnough) {
   EXPECT_EQ(config.journal.segment_bytes, 64u << 20);
   EXPECT_EQ(config.metrics.address, "");
   EXPECT_EQ(config.log_level, "info");
+}
+
+TEST_F(DaemonConfig, TheMemoryLimitHasADefaultWhichAZeroAlsoGets) {
+  for (const std::string table : {"", "[arena]\nmemory_max = 0\n"}) {
+    const Config config = must(read(kLeast + table));
+    EXPECT_TRUE(config.omits_memory_max);
+    EXPECT_EQ(config.memory_bytes_max, choose_memory_max("/dev/shm"));
+    EXPECT_GE(config.memory_bytes_max, 1u << 20);
+  }
+  const Config limited = must(read(kLeast + std::string("[arena]\nmemory_max = '3MiB'\n")));
+  EXPECT_FALSE(limited.omits_memory_max);
+  EXPECT_EQ(limited.memory_bytes_max, 3u << 20);
+}
+
+TEST_F(DaemonConfig, HostsMayDifferInTheDefaultOfTheMemoryLimit) {
+  const Config small = must(read(kLeast));
+  Config large = small;
+  large.memory_bytes_max *= 2;
+  EXPECT_EQ(compare_host_settings(small, add_host_settings("", large)), "");
+  large.omits_memory_max = false;
+  EXPECT_THAT(compare_host_settings(small, add_host_settings("", large)),
+              HasSubstr("arena.memory_max"));
+}
+
+TEST_F(DaemonConfig, DeletedKeysAreListedAndOtherwiseIgnored) {
+  EXPECT_TRUE(must(read(kLeast)).deleted_keys.empty());
+  const Config config =
+      must(read(kLeast + std::string("marker_file = '/m'\n[cluster]\nforward = false\n")));
+  ASSERT_EQ(config.deleted_keys.size(), 2u);
+  EXPECT_EQ(config.deleted_keys[0].key, "cluster.forward");
+  EXPECT_EQ(config.deleted_keys[1].key, "journal.marker_file");
+  EXPECT_THAT(refusal(kLeast + std::string("forward = true\n")),
+              HasSubstr("journal.forward: unknown key"));
+}
+
+// These are the keys that `casbook init` of any release has written.
+TEST_F(DaemonConfig, AStoredFileOfInitLoads) {
+  const Config config = must(read(R"(
+book = "till"
+[arena]
+directory = "/dev/shm"
+accounts = 16000
+holds = 16000
+leases = 1000
+sessions = 64
+records = 8192
+payments = 500000
+window = "forever"
+memory_max = "2GiB"
+owner = "root"
+group = "root"
+mode = "0660"
+[journal]
+directory = "/var/lib/casbook/till"
+archive = true
+marker_file = "/etc/casbook/till.served"
+[cluster]
+id = "till"
+node = 1
+nodes = [{id = 1, address = "10.0.0.1:7400"}, {id = 2, address = "10.0.0.2:7400"},
+         {id = 3, address = "10.0.0.3:7400"}]
+key_file = "/etc/casbook/till.key"
+forward = true
+rebuild_diverged = true
+mode = "unicast"
+join = true
+[metrics]
+address = "127.0.0.1:9464"
+[gateway]
+listen = ["127.0.0.1:7379"]
+users = "/etc/casbook/till.users"
+)"));
+  EXPECT_EQ(config.memory_bytes_max, uint64_t{2} << 30);
+  EXPECT_FALSE(config.cluster.is_multicast);
+  EXPECT_FALSE(config.deleted_keys.empty());
 }
 
 TEST_F(DaemonConfig, EveryKeyIsRead) {
@@ -183,7 +260,8 @@ TEST_F(DaemonConfig, HostsOfAClusterAreRead) {
   EXPECT_EQ(least.nodes[2].address, "10.0.0.3:7400");
   EXPECT_EQ(least.key_file, "/etc/till.key");
   EXPECT_TRUE(least.is_multicast);
-  EXPECT_EQ(least.group, "239.192.7.1:7401");
+  EXPECT_EQ(least.group, "239.192.7.1:7399");
+  EXPECT_TRUE(least.rebuilds_diverged);
   EXPECT_EQ(least.interface, "");
   EXPECT_EQ(least.election_timeout, milliseconds(150));
   EXPECT_EQ(least.heartbeat, milliseconds(30));
@@ -295,7 +373,7 @@ TEST_F(DaemonConfig, NodesAreThreeOrFiveThatDiffer) {
       {list_of_nodes({{1, one}, {2, two}, {3, "10.0.0.256:7400"}}), "expected a host name"},
       {list_of_nodes({{1, one}, {2, two}, {3, "host 3:7400"}}), "expected a host name"},
       {list_of_nodes({{1, one}, {2, two}, {3, "[::1]:7400"}}),
-       "[::1]:7400 is an IPv6 address, but multicast works over IPv4 only. Set mode = \"unicast\""},
+       "[::1]:7400 cannot be reached from 10.0.0.1:7400"},
       {list_of_nodes({{1, one}, {2, "host:7400"}, {3, "HOST:7400"}}),
        "each node needs its own ID and address, but node 3"},
   };

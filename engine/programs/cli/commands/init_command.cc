@@ -9,6 +9,7 @@
 #include "maintenance/host/config.h"
 #include "maintenance/host/formatting.h"
 #include "maintenance/host/journal_place.h"
+#include "maintenance/host/memory_defaults.h"
 #include "support/shell_word.h"
 
 namespace casbook::cli {
@@ -54,7 +55,7 @@ Result<void> check_book_name(const std::string& book) {
 
 HostPlan plan_single_host(const InitArguments& arguments, const Common& common) {
   HostPlan plan{.book = arguments.book, .arena_directory = absolute_path(common.directory)};
-  plan.book_memory_bytes = find_book_memory(plan.arena_directory);
+  plan.book_memory_bytes = daemon::find_book_memory(plan.arena_directory);
   if (geteuid() == 0 && arguments.directory.empty()) {
     plan.files = kServiceFiles + plan.book;
     plan.journal_directory = kServiceJournals + plan.book;

@@ -14,6 +14,7 @@
 #include "daemon/host_check.h"
 #include "daemon/metrics/gateway_status.h"
 #include "daemon/runtime/members_file.h"
+#include "maintenance/host/memory_defaults.h"
 #include "maintenance/host/stop_signal.h"
 #include "maintenance/upkeep/kept_limits.h"
 #include "raft/libraft.h"
@@ -35,10 +36,10 @@ constexpr CommandText kServeText{
     "\n"
     "Instead of a file, you can pass --book and --dir. The defaults are then weaker\n"
     "than those of casbook init: the book has a finite window, after which a retry\n"
-    "can pay again. It also has no archive, and its tables do not grow. Here, --dir\n"
-    "is the journal directory, which must be on a disk. The book itself is stored in\n"
-    "/dev/shm, or in --shm. The limits apply only when a book is created. An existing\n"
-    "or recovered book keeps its own.\n"
+    "can pay again. It also has no archive. Here, --dir is the journal directory,\n"
+    "which must be on a disk. The book itself is stored in /dev/shm, or in --shm. The\n"
+    "limits apply only when a book is created. An existing or recovered book keeps\n"
+    "its own. Accounts, ledgers, leases and holds grow by themselves.\n"
     "\n"
     "With systemd, use systemctl start casbook@NAME. Without it, use --background,\n"
     "which returns when the book is ready, and later casbook stop. The daemon and the\n"
@@ -63,7 +64,7 @@ struct ServeArguments {
 void warn_of_kept_limits(const daemon::Config& config) {
   const auto book = Book::observe(config.book, config.create.directory);
   if (!book) return;
-  if (config.memory_bytes_max != 0 && config.memory_bytes_max < book->status().bytes)
+  if (config.memory_bytes_max < book->status().bytes)
     print_error("warning: arena.memory_max is less than the book has already, so no table can grow");
   for (const auto& limit : daemon::list_kept_limits(config, *BookAccess::core_of(*book)->mapping))
     print_error("warning: " + limit.key + " = " + limit.configured +
@@ -82,6 +83,12 @@ void warn_of_kept_members(const daemon::Config& config) {
         "Run casbook cluster add or casbook cluster remove, or correct the key");
 }
 
+void warn_of_deleted_keys(const daemon::Config& config) {
+  for (const auto& [key, reason] : config.deleted_keys)
+    print_error("warning: " + std::string(key) + " has no effect. " + std::string(reason) +
+                ". Remove the key");
+}
+
 // Names every problem; the exit code is that of the first.
 ExitCode check_host(const std::string& file, const daemon::Config& config, const Common& common) {
   std::vector<Error> problems = daemon::check_host(config);
@@ -89,6 +96,7 @@ ExitCode check_host(const std::string& file, const daemon::Config& config, const
     if (const auto checked = check_gateway_config(file); !checked) problems.push_back(checked.error());
   warn_of_kept_limits(config);
   warn_of_kept_members(config);
+  warn_of_deleted_keys(config);
   if (problems.empty()) {
     (void)print("no problems found: this host can serve " + config.book + "\n");
     return ExitCode::done;
@@ -149,6 +157,7 @@ ExitCode serve(const ServeArguments& arguments, const Common& common) {
     config.create.directory = arguments.shm.empty() ? common.directory : arguments.shm;
     config.create.sessions =
         static_cast<uint32_t>(std::min<uint64_t>(arguments.sessions, UINT32_MAX));
+    daemon::complete_memory_max(config);
     config.omits_window = arguments.window->count() == 0;
     config.omits_archive = !config.journal.archive;
     if (config.book.empty() || config.journal.directory.empty())
@@ -203,16 +212,16 @@ void add_serve_command(Menu& menu) {
   add(command.add_option("--shm", arguments->shm, "Shared-memory directory that contains the book")
           ->type_name("DIR")
           ->default_str("/dev/shm"));
-  add_limit("--accounts", create.accounts, "Maximum number of accounts");
+  add_limit("--accounts", create.accounts, "Initial capacity for accounts");
   add_limit("--payments", create.payments,
             "Maximum payment IDs in memory, with IDs of up to 16 bytes");
   CLI::Option* window = add_window(command, create.window);
   window->default_str("24h");
   add(window);
   arguments->window = window;
-  add_limit("--leases", create.leases, "Maximum number of leases held at the same time");
+  add_limit("--leases", create.leases, "Initial capacity for leases held at the same time");
   add_limit("--holds", create.holds,
-            "Maximum holds and refunded payments (0: one per 40 payments)");
+            "Initial holds and refunded payments (0: one per 40 payments)");
   add_limit("--records", create.records, "Minimum number of recent records to keep in memory");
   add_limit("--sessions", arguments->sessions,
             "Maximum number of open sessions across all processes");

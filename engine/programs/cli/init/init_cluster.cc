@@ -13,6 +13,7 @@
 #include "cli/init/host_addresses.h"
 #include "maintenance/host/config.h"
 #include "maintenance/host/journal_place.h"
+#include "maintenance/host/memory_defaults.h"
 #include "raft/libraft.h"
 #include "transport/key_file.h"
 
@@ -112,7 +113,7 @@ Result<Json> init_new_cluster(HostPlan plan, const std::filesystem::path& folder
   plan.files = kServiceFiles + plan.book;
   plan.is_for_service = true;
   plan.has_certificate = true;
-  plan.book_memory_bytes = find_book_memory(plan.arena_directory);
+  plan.book_memory_bytes = daemon::find_book_memory(plan.arena_directory);
   std::vector<HostPlan> plans;
   for (plan.node = 1; plan.node <= plan.nodes.size(); ++plan.node) plans.push_back(plan);
   NewFiles files;

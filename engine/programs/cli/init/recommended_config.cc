@@ -2,16 +2,15 @@
 
 #include <algorithm>
 #include <bit>
-#include <filesystem>
 #include <sstream>
 
-#include "arena/available_memory.h"
 #include "base/assert.h"
 #include "base/byte_size.h"
 #include "cli/init/certificate_files.h"
 #include "cli/init/host_addresses.h"
 #include "maintenance/host/arena_room.h"
 #include "maintenance/host/book_rights.h"
+#include "maintenance/host/memory_defaults.h"
 #include "shared/output.h"
 
 namespace casbook::cli {
@@ -21,22 +20,6 @@ namespace {
 // A JSON string is a TOML string too.
 std::string toml_string(const std::string& text) { return Json(text).dump(); }
 
-// After an error, the capacity is the largest number.
-uint64_t find_capacity(const std::string& directory) {
-  std::error_code ignored;
-  const uint64_t capacity = std::filesystem::space(directory, ignored).capacity;
-  return capacity == 0 ? UINT64_MAX : capacity;
-}
-
-// Two copies of the book must fit into its directory, for resizes and restores.
-uint64_t choose_memory_max(const HostPlan& plan) {
-  constexpr uint64_t kMib = 1 << 20;
-  constexpr uint64_t kGib = 1 << 30;
-  const uint64_t usual = std::max(plan.book_memory_bytes / 2, 2 * kGib) / kGib * kGib;
-  const uint64_t capacity = find_capacity(plan.arena_directory) / plan.book_count;
-  return std::clamp(capacity / 2 / kMib * kMib, kMib, usual);
-}
-
 CreateOptions choose_limits(const HostPlan& plan, uint64_t memory_bytes_max) {
   // Each step adds about 15 MB for 400 MiB of memory. Larger tables would slow down every start.
   constexpr uint64_t kMibPerStep = 400;
@@ -44,7 +27,7 @@ CreateOptions choose_limits(const HostPlan& plan, uint64_t memory_bytes_max) {
   constexpr uint64_t kPaymentsMin = 4000;
   const uint64_t steps = std::bit_floor(
       std::clamp<uint64_t>((plan.book_memory_bytes >> 20) / kMibPerStep, 1, kStepsMax));
-  daemon::Config config{.book = plan.book, .memory_bytes_max = memory_bytes_max};
+  daemon::Config config{.book = plan.book};
   CreateOptions& limits = config.create;
   limits.accounts = 16'000 * steps;
   limits.holds = 16'000 * steps;
@@ -61,7 +44,8 @@ CreateOptions choose_limits(const HostPlan& plan, uint64_t memory_bytes_max) {
 }
 
 void format_arena(const HostPlan& plan, std::ostream& out) {
-  const uint64_t memory_bytes_max = choose_memory_max(plan);
+  const uint64_t memory_bytes_max =
+      daemon::choose_memory_max(plan.arena_directory, plan.book_count);
   const CreateOptions limits = choose_limits(plan, memory_bytes_max);
   out << R"(
 # The book in shared memory. These limits apply when the book is created.
@@ -75,10 +59,11 @@ directory = )"
   out << "\npayments = " << limits.payments
       << R"(          # payment IDs in memory, at 191 bytes each; older ones move to disk
 window = "forever"         # how long a payment ID, the idempotency key, is remembered
-memory_max = ")"
-      << base::format_bytes(memory_bytes_max)
-      << R"("        # accounts, ledgers, leases and holds grow while the book fits in this
+# Accounts, ledgers, leases and holds grow while the book fits in memory_max.
 )";
+  // The default assumes that the book has its file system to itself.
+  if (plan.book_count == 1) out << "# Its default follows from the host's memory.\n#";
+  out << "memory_max = \"" << base::format_bytes(memory_bytes_max) << "\"\n";
   if (!plan.is_for_service) return;
   out << R"(owner = "casbook"
 group = "casbook"          # the members of this Unix group can move all money in the book
@@ -105,10 +90,6 @@ void format_gateway(const HostPlan& plan, std::ostream& out) {
 }
 
 }  // namespace
-
-uint64_t find_book_memory(const std::string& arena_directory) {
-  return std::min(arena::total_memory_bytes() / 2, find_capacity(arena_directory));
-}
 
 std::string format_config(const HostPlan& plan) {
   std::ostringstream out;
@@ -145,11 +126,7 @@ id = )"
       << toml_string(plan.book) << "\nnode = " << plan.node << "\nnodes = [\n";
   for (size_t i = 0; i < plan.nodes.size(); ++i)
     out << "  {id = " << i + 1 << ", address = " << toml_string(plan.nodes[i]) << "},\n";
-  out << "]\nkey_file = " << toml_string(plan.files + kKeyEnding) << R"(
-forward = true             # every host takes payments and leases, which the leader carries out
-rebuild_diverged = true    # a host whose memory went wrong saves the evidence and rebuilds its book
-mode = "unicast"           # works on every network, while "multicast" sends each entry only once
-)";
+  out << "]\nkey_file = " << toml_string(plan.files + kKeyEnding) << '\n';
   if (plan.is_joining)
     out << "join = true                # with an empty journal, this host fetches a copy of the "
            "book\n";

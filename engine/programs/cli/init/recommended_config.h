@@ -1,5 +1,5 @@
-// The configuration that `casbook init` writes. A new recommended setting goes here and not into
-// the defaults, so that existing configurations keep their behaviour.
+// The configuration that `casbook init` writes. It names what belongs to this host or book, and
+// leaves every other key to its default.
 #pragma once
 
 #include <cstdint>
@@ -38,9 +38,6 @@ struct HostPlan {
   const std::string& own_address() const { return nodes.at(node - 1); }
 };
 
-// Returns the memory that a book in this directory may count on: half of this host's, or the size
-// of the file system if that is less.
-uint64_t find_book_memory(const std::string& arena_directory);
 // Returns the TOML text, with comments.
 std::string format_config(const HostPlan& plan);
 // Returns only the table [cluster] of that text.

@@ -22,7 +22,9 @@ std::vector<std::pair<const char*, std::string>> list_host_settings(const Config
           {"cluster.lag_soft_bytes", std::to_string(cluster.lag_soft_bytes)},
           {"cluster.lag_hard_bytes", std::to_string(cluster.lag_hard_bytes)},
           {"cluster.digest_bytes_per_second", std::to_string(cluster.digest_bytes_per_second)},
-          {"arena.memory_max", std::to_string(config.memory_bytes_max)},
+          // The default depends on the host's memory.
+          {"arena.memory_max",
+           config.omits_memory_max ? "default" : std::to_string(config.memory_bytes_max)},
           {"cluster.preferred_leader", std::to_string(cluster.preferred_leader)}};
 }
 

@@ -1,5 +1,5 @@
 // What nodes say to each other about the log: Raft's messages, and the acknowledgement of receipt
-// that `quorum` and reads are built on. PROTOCOL.md has their bytes and rules.
+// that pacing and reads are built on. PROTOCOL.md has their bytes and rules.
 #pragma once
 
 #include <variant>

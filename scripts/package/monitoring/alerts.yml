@@ -4,12 +4,11 @@
 groups:
   - name: casbook
     rules:
-      # 1 if a cluster has a leader. The hosts of release 0.2 and earlier do not name their cluster.
+      # 1 if a cluster has a leader.
       - record: casbook:cluster_leads:max
         expr: |
           max by (job, book, cluster_id, group_id) (
             casbook_cluster_leads * on (job, instance, book) group_left (cluster_id, group_id) casbook_group_info
-            or on (job, instance, book) casbook_cluster_leads
           )
 
       - alert: CasbookDown
@@ -132,7 +131,6 @@ groups:
         expr: |
           max by (job, book, cluster_id, group_id) (
             changes(casbook_term[15m]) * on (job, instance, book) group_left (cluster_id, group_id) casbook_group_info
-            or on (job, instance, book) changes(casbook_term[15m])
           ) > 4
         labels: {severity: warning}
         annotations:

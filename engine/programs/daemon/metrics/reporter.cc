@@ -40,7 +40,7 @@ const char* why_not_ready(const api::Core& core) {
   const bool follows =
       cluster.role == "following" && cluster.leader != 0 && cluster.leader != cluster.node;
   if (!cluster.leads && !follows) return "this host neither leads nor follows a leader";
-  return cluster.forwards && cluster.staleness ? "this host lags behind its leader" : nullptr;
+  return cluster.staleness ? "this host lags behind its leader" : nullptr;
 }
 
 std::string list_troubles_as_text() {
@@ -65,7 +65,7 @@ Page refuse_wrong_password() {
 
 }  // namespace
 
-// The endpoint's own metrics, under the names that release 0.1 has.
+// The endpoint's own metrics.
 class Reporter::Scrapes {
  public:
   // Appends them to a page of metrics, and counts that page.

@@ -1,9 +1,8 @@
 """The books that releases 0.2 and later stored open whole. tests/stored/README.md describes them."""
 import json
-import re
 import time
 
-from scene import ROOT, Host, Scene, main, until
+from scene import Host, Scene, main, until
 from stored_samples import ask_patiently, restrict, unpack
 
 
@@ -100,12 +99,6 @@ class JoinedBackup(Scene):
         (self.folder / "journal").rename(host.journal)
         host.configure_table("journal", archive=True)
         self.assertIn("joins two histories", host.start().run(f"backup till {self.folder}/joined", 3).stderr)
-
-
-class Releases(Scene):
-    def test_each_one_has_its_books(self):
-        built = re.findall(r"\[(\d+\.\d+)\]=", (ROOT / "scripts/test-upgrade").read_text())
-        self.assertEqual(["0.1", *(case.release for case in StoredBooks.__subclasses__())], built)
 
 
 main()

@@ -49,7 +49,7 @@ enum {
   CASBOOK_NOT_SERVED=218, CASBOOK_BOOK_MOVED=219, CASBOOK_FILE_EXISTS=220 };
 enum { CASBOOK_RETRY_NOW, CASBOOK_RETRY_AFTER_CHANGE, CASBOOK_RETRY_NEVER };
 // Levels. CASBOOK_BEST is CASBOOK_DURABLE if the book has a journal, otherwise CASBOOK_MEMORY.
-enum { CASBOOK_BEST, CASBOOK_MEMORY, CASBOOK_QUORUM, CASBOOK_DURABLE };
+enum { CASBOOK_BEST, CASBOOK_MEMORY, CASBOOK_DURABLE = 3 };
 // The sides of a posting, and the TTL of a hold or lease that never expires.
 enum { CASBOOK_DEBIT = 1, CASBOOK_CREDIT, CASBOOK_FOREVER = -1 };
 // An account's minimum is zero, unless it has CASBOOK_HAS_MIN or CASBOOK_NO_MIN.
@@ -90,7 +90,7 @@ typedef struct {
   uint32_t size, flags, code, frozen, scale, closed;
   int64_t min_available, max_available;
   char id[48], ledger[24];
-  char whole_id[136];  // If the ID has over 47 bytes, `id` is empty and the call needs this field.
+  char whole_id[136];  // If the ID has over 47 bytes, `id` is empty.
 } casbook_account_info;
 typedef struct { uint32_t size, unused; int64_t available, held; uint64_t position; } casbook_funds;
 typedef struct {
@@ -202,7 +202,7 @@ void casbook_session_close(casbook_session*);
 // Gets a ledger's number of decimals. Blocks like casbook_find_account(). Errors: ledger_missing.
 int casbook_ledger_scale(casbook_book*, const char* ledger, uint32_t* scale);
 // Gets the handle of an account. In a cluster it blocks for up to 5 s until the account's opening
-// is durable, and a follower that forwards catches up before it reports an account as missing.
+// is durable, and a follower catches up before it reports an account as missing.
 // Errors: account_missing, outcome_unknown.
 int casbook_find_account(casbook_book*, const char* id, casbook_account*);
 // Makes a handle with which to retry a payment whose account is in another group. Such a payment

@@ -73,8 +73,8 @@ class CASBOOK_EXPORT Client {
   ~Client();
 
   // Blocks until the request has ended. `stop` ends it early, as unresolved with wait_cancelled.
-  [[gnu::abi_tag("v2")]] Resolved<AnyAnswer> call(const AnyRequest& request, Timeout timeout = {},
-                                                  const std::stop_token& stop = {});
+  Resolved<AnyAnswer> call(const AnyRequest& request, Timeout timeout = {},
+                           const std::stop_token& stop = {});
   template <class Request>
   Resolved<typename Request::Answer> call(Request request, Timeout timeout = {},
                                           const std::stop_token& stop = {}) {
@@ -86,8 +86,8 @@ class CASBOOK_EXPORT Client {
   // Starts a request, and never waits for a daemon, a gateway or another request. It returns the
   // outcome if the request has ended at once, as when it is paid at `memory`, re-enters a lease or
   // finds the queue full (backpressure). Otherwise collect() returns the outcome, exactly once.
-  [[nodiscard, gnu::abi_tag("v2")]] std::optional<Resolved<AnyAnswer>> submit(
-      const AnyRequest& request, uint64_t tag, Timeout timeout = {});
+  [[nodiscard]] std::optional<Resolved<AnyAnswer>> submit(const AnyRequest& request, uint64_t tag,
+                                                          Timeout timeout = {});
   // Works like submit(), for a request that ends with Done when HeldLease::wait_for_loss() would
   // return true. It has no timeout, and a full queue does not refuse it.
   [[nodiscard]] std::optional<Resolved<AnyAnswer>> submit_loss_wait(const HeldLease& lease,

@@ -79,8 +79,9 @@ class Loading(Served):
         run("javac", "-d", self.folder / "other", self.folder / "Release.java")
         return self.open_client(f"{self.folder}/other:{JAR}", f"-Dcasbook.jni={LIBRARY}", code)
 
-    def test_a_jar_with_a_later_interface_is_refused(self) -> None:
-        self.assertIn("is older than this jar", self.open_client_of_release("9.0.0", 1, 1))
+    def test_a_jar_with_another_interface_is_refused(self) -> None:
+        for change in -1, 1:
+            self.assertIn("Rebuild the program with the jar", self.open_client_of_release("9.0.0", change, 1))
 
     def test_a_jar_of_another_release_with_the_same_interface_is_accepted(self) -> None:
         self.assertIn("error=account_missing", self.open_client_of_release("9.0.0", 0, 0))

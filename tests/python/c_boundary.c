@@ -35,6 +35,8 @@ static void wrong_arguments_pay_nothing(void) {
   CASBOOK_CHECK(is_bad(casbook_pay(session, &payment, &without_size), "receipt"));
   CASBOOK_CHECK(is_bad(casbook_pay(NULL, &payment, NULL), "session"));
   CASBOOK_CHECK(is_bad(casbook_pay(session, NULL, NULL), "payment"));
+  payment.level = 2;  // No level has this number.
+  CASBOOK_CHECK(is_bad(casbook_pay(session, &payment, NULL), "level"));
   payment.level = 257;
   CASBOOK_CHECK(is_bad(casbook_pay(session, &payment, NULL), "level"));
   payment.level = 0, payment.posting_count = UINT32_MAX;

@@ -30,6 +30,8 @@ static void opening_returns_its_error(casbook_client_options options) {
   CASBOOK_CHECK(is_unread(casbook_client_open("till", &options, NULL, &last), "client:"));
   options.sessions = 65;
   CASBOOK_CHECK(blames(casbook_client_open("till", &options, &other, &last), "sessions"));
+  options.level = 2;  // No level has this number.
+  CASBOOK_CHECK(blames(casbook_client_open("till", &options, &other, &last), "level"));
   options.level = 256 + CASBOOK_MEMORY;
   CASBOOK_CHECK(blames(casbook_client_open("till", &options, &other, &last), "level"));
   options.size = 0;
@@ -93,12 +95,11 @@ static void a_later_field_is_refused_unless_it_is_zero(void) {
   CASBOOK_CHECK(!call(request) && read_account("alice")->available == 500);
 }
 
-static void an_outcome_of_release_04_is_filled_up_to_its_size(void) {
-  casbook_outcome earlier = {.size = 648, .must_retry = 7};
+static void an_outcome_that_is_too_small_is_refused_and_not_written(void) {
+  casbook_outcome small = {.size = 648, .must_retry = 7};
   const casbook_client_request* request = CASBOOK_REQUEST(CASBOOK_READ_ACCOUNT, .account = "alice");
-  CASBOOK_CHECK(!casbook_client_call(client, request, NULL, &earlier) && earlier.account);
-  casbook_outcome_free(&earlier);
-  CASBOOK_CHECK(!earlier.storage && earlier.must_retry == 7);
+  CASBOOK_CHECK(casbook_client_call(client, request, NULL, &small) == CASBOOK_BAD_ARGUMENT);
+  CASBOOK_CHECK(!small.storage && small.must_retry == 7);
 }
 
 static void collecting_wrongly_loses_nothing(void) {
@@ -176,7 +177,7 @@ int main(int argc, char** argv) {
   wrong_requests_pay_nothing();
   wrong_transfers_pay_nothing();
   a_later_field_is_refused_unless_it_is_zero();
-  an_outcome_of_release_04_is_filled_up_to_its_size();
+  an_outcome_that_is_too_small_is_refused_and_not_written();
   collecting_without_memory_loses_nothing();
   paying_without_memory_is_never_declined();
   collecting_wrongly_loses_nothing();

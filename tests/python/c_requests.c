@@ -75,16 +75,15 @@ static void a_request_replays_the_call_of_the_same_kind(void) {
   }
 }
 
-static void structs_of_release_0_2_are_not_written_past_their_end(void) {
+static void a_struct_that_is_too_small_fails_the_call_before_its_effect(void) {
   const casbook_payment payment = payment_of("old", 2);
   casbook_receipt receipt = {.size = 96, .moved_known = 7};
-  CASBOOK_CHECK(casbook_pay(session, &payment, &receipt) == 0);
-  CASBOOK_CHECK(receipt.available_count == 2 && receipt.moved_known == 7);
-  casbook_hold_info hold = {.size = 48, .held = 7};
-  CASBOOK_CHECK(casbook_lookup_hold(book, "hold", &hold) == 0);
-  CASBOOK_CHECK(hold.captured == 5 && hold.held == 7);
-  casbook_payment_info original = {.size = 488, .flags = UINT32_MAX};
-  CASBOOK_CHECK(casbook_lookup(book, "old", &original) == 0 && original.flags == UINT32_MAX);
+  CASBOOK_CHECK(casbook_pay(session, &payment, &receipt) == CASBOOK_BAD_ARGUMENT);
+  CASBOOK_CHECK(receipt.moved_known == 7);
+  receipt.size = sizeof receipt;
+  CASBOOK_CHECK(casbook_pay(session, &payment, &receipt) == 0 && !receipt.replayed);
+  casbook_payment_info original = {.size = sizeof original};
+  CASBOOK_CHECK(casbook_lookup(book, "old", &original) == 0);
   const casbook_payment back = payment_of("old-back", 0);
   CASBOOK_CHECK(casbook_refund(session, "old", NULL, &original, &back, NULL) == 0);
 }
@@ -104,11 +103,9 @@ static void an_account_id_is_never_truncated(void) {
   casbook_account fits, longer;
   CASBOOK_CHECK(casbook_open_account(session, id + 1, "EUR", NULL, &fits) == 0);
   CASBOOK_CHECK(casbook_open_account(session, id, "EUR", NULL, &longer) == 0);
-  casbook_account_info info = {.size = offsetof(casbook_account_info, whole_id), .whole_id = "?"};
+  casbook_account_info info = {.size = sizeof info};
   CASBOOK_CHECK(casbook_describe_account(book, fits, &info) == 0);
-  CASBOOK_CHECK(strcmp(info.id, id + 1) == 0 && info.whole_id[0] == '?');
-  CASBOOK_CHECK(casbook_describe_account(book, longer, &info) == CASBOOK_BAD_ARGUMENT);
-  info.size = sizeof info;
+  CASBOOK_CHECK(strcmp(info.id, id + 1) == 0 && strcmp(info.whole_id, id + 1) == 0);
   CASBOOK_CHECK(casbook_describe_account(book, longer, &info) == 0);
   CASBOOK_CHECK(strcmp(info.whole_id, id) == 0 && info.id[0] == 0);
 }
@@ -198,7 +195,7 @@ int main(int count, char** words) {
   CASBOOK_CHECK(casbook_open_account(session, "b", "EUR", NULL, &postings[1].account) == 0);
   wrong_requests_pay_nothing();
   a_request_replays_the_call_of_the_same_kind();
-  structs_of_release_0_2_are_not_written_past_their_end();
+  a_struct_that_is_too_small_fails_the_call_before_its_effect();
   a_list_fills_only_its_capacity();
   an_account_id_is_never_truncated();
   every_call_fails_after_a_fork();

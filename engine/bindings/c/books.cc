@@ -58,7 +58,7 @@ AccountOptions account_options_of(const char* ledger, const casbook_terms* terms
   return {given(ledger, "ledger"), limits_in(asked), asked.code};
 }
 
-casbook_account_info account_for_c(const AccountInfo& found, const casbook_account_info* theirs) {
+casbook_account_info account_for_c(const AccountInfo& found) {
   const auto& [min, max] = found.limits;
   casbook_account_info ours{
       .flags = static_cast<uint32_t>((min ? CASBOOK_HAS_MIN : CASBOOK_NO_MIN) |
@@ -70,9 +70,6 @@ casbook_account_info account_for_c(const AccountInfo& found, const casbook_accou
       .min_available = min.value_or(0),
       .max_available = max.value_or(0)};
   const std::string id = found.id.value.text();
-  expect(id.size() < sizeof ours.id || !theirs || theirs->size >= sizeof ours,
-         "casbook_account_info",
-         "the field whole_id, because an account ID has more than 47 bytes");
   if (id.size() < sizeof ours.id) put_text(ours.id, id);
   put_text(ours.whole_id, id);
   put_text(ours.ledger, found.ledger);
@@ -167,7 +164,7 @@ CASBOOK_EXPORT int casbook_describe_account(casbook_book* book, casbook_account 
                                             casbook_account_info* info) {
   return answer([&] {
     Out(info, "info")
-        .put(account_for_c(*book_of(book).account_info(handles_of(book).from_c(account)), info));
+        .put(account_for_c(*book_of(book).account_info(handles_of(book).from_c(account))));
   });
 }
 
@@ -177,7 +174,7 @@ CASBOOK_EXPORT int casbook_list_accounts(casbook_book* handle, casbook_account_i
     const OutList out(accounts, capacity, total, "accounts");
     const Book& book = book_of(handle);
     out.put(list_served_accounts(book), [&](const AccountBalance& line) {
-      return account_for_c(*book.account_info(line.account), accounts);
+      return account_for_c(*book.account_info(line.account));
     });
   });
 }

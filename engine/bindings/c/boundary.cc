@@ -67,8 +67,8 @@ void expect(bool holds, const char* argument, const char* expectation) {
 }
 
 Level level_of(const Book& book, uint32_t level) {
-  expect(level <= CASBOOK_DURABLE, "level",
-         "CASBOOK_BEST, CASBOOK_MEMORY, CASBOOK_QUORUM or CASBOOK_DURABLE");
+  expect(level == CASBOOK_BEST || level == CASBOOK_MEMORY || level == CASBOOK_DURABLE, "level",
+         "CASBOOK_BEST, CASBOOK_MEMORY or CASBOOK_DURABLE");
   return level == CASBOOK_BEST ? book.best_level() : static_cast<Level>(level - CASBOOK_MEMORY);
 }
 

@@ -58,31 +58,13 @@ T* given(T* pointer, const char* argument) {
   return pointer;
 }
 
-// The size of a struct in the first release that had it.
-template <class T>
-inline constexpr size_t kFirstSize = sizeof(T);
-template <>
-inline constexpr size_t kFirstSize<casbook_payment_info> =
-    offsetof(casbook_payment_info, incarnation);
-template <>
-inline constexpr size_t kFirstSize<casbook_receipt> = offsetof(casbook_receipt, moved_known);
-template <>
-inline constexpr size_t kFirstSize<casbook_hold_info> = offsetof(casbook_hold_info, held);
-template <>
-inline constexpr size_t kFirstSize<casbook_account_info> = offsetof(casbook_account_info, whole_id);
-template <>
-inline constexpr size_t kFirstSize<casbook_outcome> = offsetof(casbook_outcome, must_retry);
-template <>
-inline constexpr size_t kFirstSize<casbook_client_request> =
-    offsetof(casbook_client_request, owner);
-
 template <class T>
 bool has_valid_size(const T& theirs) {
   constexpr size_t kBytesMax = 4096;
-  return theirs.size >= kFirstSize<T> && theirs.size <= kBytesMax && theirs.size % alignof(T) == 0;
+  return theirs.size >= sizeof(T) && theirs.size <= kBytesMax && theirs.size % alignof(T) == 0;
 }
 
-// Returns the size of a caller's struct, which may be that of an earlier or a later release.
+// Returns the size of a caller's struct, which may be that of a later release.
 template <class T>
 size_t size_of(const T* theirs, const char* argument) {
   expect(has_valid_size(*given(theirs, argument)), argument,
@@ -95,11 +77,10 @@ template <class T>
 T take(const T* theirs, const char* argument, size_t index = 0) {
   const size_t size = size_of(theirs, argument);
   const char* const bytes = reinterpret_cast<const char*>(theirs) + index * size;
-  const size_t known = std::min(size, sizeof(T));
-  expect(std::all_of(bytes + known, bytes + size, [](char byte) { return byte == 0; }), argument,
-         "zeros in the fields that this release of the library does not know");
+  expect(std::all_of(bytes + sizeof(T), bytes + size, [](char byte) { return byte == 0; }),
+         argument, "zeros in the fields that this release of the library does not know");
   T ours{};
-  std::memcpy(&ours, bytes, known);
+  std::memcpy(&ours, bytes, sizeof ours);
   return ours;
 }
 
@@ -114,7 +95,7 @@ class Out {
   void put(T ours, size_t index = 0) const {
     if (!bytes_) return;
     ours.size = static_cast<uint32_t>(size_);
-    std::memcpy(std::memset(bytes_ + index * size_, 0, size_), &ours, std::min(size_, sizeof ours));
+    std::memcpy(std::memset(bytes_ + index * size_, 0, size_), &ours, sizeof ours);
   }
 
  private:

@@ -248,7 +248,6 @@ extern "C" CASBOOK_EXPORT void casbook_outcome_free(casbook_outcome* outcome) {
   outcome->lease = nullptr;
   outcome->fence = nullptr;
   outcome->storage = nullptr;
-  if (outcome->size < offsetof(casbook_outcome, settings) + sizeof outcome->settings) return;
   outcome->setting_count = 0;
   outcome->settings = nullptr;
 }

@@ -91,11 +91,7 @@ PaymentInfo original_of(const HandleTable& handles, const casbook_payment_info& 
   const auto text_in = [](const auto& field) {
     return std::string_view(field, strnlen(field, sizeof field));
   };
-  // The struct of an earlier release has only the short fields.
-  const auto id_in = [&](const auto& short_field, const auto& whole_field) {
-    return *PaymentId::parse(whole_field[0] != 0 ? text_in(whole_field) : text_in(short_field));
-  };
-  PaymentInfo info{.id = id_in(theirs.id, theirs.whole_id),
+  PaymentInfo info{.id = *PaymentId::parse(text_in(theirs.whole_id)),
                    .executed = theirs.refusal == 0,
                    .position = {theirs.position},
                    .time_ms = theirs.time_ms,
@@ -109,8 +105,7 @@ PaymentInfo original_of(const HandleTable& handles, const casbook_payment_info& 
   set_flags(info, theirs.flags, "original.flags");
   for (uint32_t i = 0; i < info.posting_count; ++i)
     info.postings[i] = posting_of(handles, theirs.postings[i]);
-  if (theirs.related[0] != 0 || theirs.whole_related[0] != 0)
-    info.related = id_in(theirs.related, theirs.whole_related);
+  if (theirs.whole_related[0] != 0) info.related = *PaymentId::parse(text_in(theirs.whole_related));
   text_in(theirs.reference).copy(info.reference_bytes.data(), kReferenceBytesMax);
   return info;
 }

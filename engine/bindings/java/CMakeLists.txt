@@ -14,8 +14,8 @@ endif()
 
 set(tree ${PROJECT_BINARY_DIR}/java)
 file(RELATIVE_PATH libraries ${CMAKE_INSTALL_PREFIX}/lib/casbook ${CMAKE_INSTALL_FULL_LIBDIR})
-# Raise this when the jar begins to need something new of native.cc, which must keep serving the earlier numbers.
-set(java_interface 3)
+# Raise this when anything between the jar and native.cc changes. A library serves only the jars that have its number.
+set(java_interface 4)
 
 add_library(casbook_jni_objects OBJECT native.cc)
 target_include_directories(casbook_jni_objects PRIVATE ${bindings} ${PROJECT_SOURCE_DIR}/include)

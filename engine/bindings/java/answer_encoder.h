@@ -18,9 +18,6 @@ class AnswerEncoder {
   }
 
  private:
-  // Failure.java has the same words, and explains why the message carries them.
-  static constexpr const char* kRetryUseless = "; a retry cannot help";
-
   template <class Number>
   void put(const Number& number) {
     static_assert(std::is_integral_v<Number> || std::is_enum_v<Number>);
@@ -53,9 +50,9 @@ class AnswerEncoder {
   void put(const client::HoldList& of) { write(of.holds, of.next); }
   void put(const client::Completed& of) { write(of.tag, of.outcome); }
 
-  void put(const Error& of, const char* ending = "") {
-    write(of.code, of.message() + ending, of.recorded, of.replayed, of.position, of.posting,
-          of.payment);
+  void put(const Error& of, bool must_retry = false) {
+    write(of.code, of.message(), of.recorded, of.replayed, of.position, of.posting, of.payment,
+          must_retry);
   }
 
   void put(const client::SettingsView& of) {
@@ -100,9 +97,7 @@ class AnswerEncoder {
 
   void put(const client::Resolved<client::AnyAnswer>& of) {
     put(of.resolution);
-    if (of.resolution == client::Resolution::unresolved && !of.must_retry())
-      return put(of.error(), kRetryUseless);
-    if (!of) return put(of.error());
+    if (!of) return put(of.error(), of.must_retry());
     put(of->index());
     std::visit([this](const auto& answer) { this->put(answer); }, *of);
   }

@@ -60,7 +60,7 @@ generate_java_enum("public " BalancedSide "The side whose account limits a balan
 generate_java_enum("public " Frozen "The postings that an account refuses.")
 generate_java_enum("public " HoldState "The state of a hold.")
 generate_java_enum("public " LeaseState "The state of a lease. EXPIRED and the states after it are final.")
-generate_java_enum("public " Level "How safe an answer is: in this host's memory, in a majority's, or on disk.")
+generate_java_enum("public " Level "How safe an answer is: in this host's memory, or on disk.")
 generate_java_enum("public " PaymentKind "The operation that a payment ID stands for.")
 generate_java_enum("public " Side "The side of a posting. A credit raises the available amount.")
 generate_java_enum("" AnyAnswer "The type of an encoded answer.")

@@ -5,6 +5,7 @@
 #include <pthread.h>
 #include <unistd.h>
 
+#include <array>
 #include <cstdint>
 #include <future>
 #include <string>
@@ -222,37 +223,33 @@ jlong read_lease_remaining_ns(JNIEnv*, jlong address) {
   return std::bit_cast<HeldLease*>(address)->remaining().count();
 }
 
-// The jar of release 0.4 has no number, and only the class Native.
-constexpr jint kInterfaceOf04 = 1;
-
+// Returns 0 for a jar without a number.
 jint read_interface(JNIEnv* env, jclass release) {
   jfieldID field = env->GetStaticFieldID(release, "INTERFACE", "I");
   if (field) return env->GetStaticIntField(release, field);
   env->ExceptionClear();
-  return kInterfaceOf04;
+  return 0;
 }
 
 // Returns the class whose methods this library is to supply, or null if Java has thrown.
-jclass find_native_class(JNIEnv* env, jint interface) {
-  if (interface == kInterfaceOf04) return env->FindClass("casbook/Native");
+jclass find_native_class(JNIEnv* env) {
   jclass loader = env->FindClass("casbook/NativeLibrary");
   jfieldID field = loader ? env->GetStaticFieldID(loader, "target", "Ljava/lang/Class;") : nullptr;
   return field ? static_cast<jclass>(env->GetStaticObjectField(loader, field)) : nullptr;
 }
 
-bool register_methods(JNIEnv* env, jint interface) {
-  std::vector methods{describe<open_client>("open", "([BI)[B"),
-                      describe<submit>("submit", "(JJ[BI)[B"),
-                      describe<collect>("collect", "(JJ)[B"),
-                      describe<cancel>("cancel", "(JJ)V"),
-                      describe<close_client>("close", "(J)V"),
-                      describe<destroy<Client>>("destroy", "(J)V"),
-                      describe<read_lease_state>("readLeaseState", "(J)I"),
-                      describe<read_lease_remaining_ns>("readLeaseRemainingNs", "(J)J"),
-                      describe<destroy<HeldLease>>("destroyLease", "(J)V")};
-  if (interface > kInterfaceOf04)
-    methods.push_back(describe<submit_loss_wait>("submitLossWait", "(JJJ)[B"));
-  jclass native = find_native_class(env, interface);
+bool register_methods(JNIEnv* env) {
+  const std::array methods{describe<open_client>("open", "([BI)[B"),
+                           describe<submit>("submit", "(JJ[BI)[B"),
+                           describe<collect>("collect", "(JJ)[B"),
+                           describe<cancel>("cancel", "(JJ)V"),
+                           describe<close_client>("close", "(J)V"),
+                           describe<destroy<Client>>("destroy", "(J)V"),
+                           describe<read_lease_state>("readLeaseState", "(J)I"),
+                           describe<read_lease_remaining_ns>("readLeaseRemainingNs", "(J)J"),
+                           describe<destroy<HeldLease>>("destroyLease", "(J)V"),
+                           describe<submit_loss_wait>("submitLossWait", "(JJJ)[B")};
+  jclass native = find_native_class(env);
   return native &&
          env->RegisterNatives(native, methods.data(), static_cast<jint>(methods.size())) == JNI_OK;
 }
@@ -262,24 +259,23 @@ bool register_methods(JNIEnv* env, jint interface) {
 }  // namespace casbook::java
 
 // NOLINTNEXTLINE(readability-identifier-naming)
-extern "C" JNIEXPORT bool casbook_register_methods(JNIEnv* env, jint interface) {
-  return casbook::java::register_methods(env, interface);
+extern "C" JNIEXPORT bool casbook_register_methods(JNIEnv* env) {
+  return casbook::java::register_methods(env);
 }
 
-// A library serves the jars of its own and of all earlier interfaces.
 JNIEXPORT jint JNI_OnLoad(JavaVM* vm, void*) {
   namespace java = casbook::java;
   JNIEnv* env = nullptr;
   if (vm->GetEnv(reinterpret_cast<void**>(&env), JNI_VERSION_10) != JNI_OK) return JNI_ERR;
   jclass release = env->FindClass("casbook/Release");
   if (!release) return JNI_ERR;
-  const jint interface = java::read_interface(env, release);
-  if (interface > CASBOOK_JAVA_INTERFACE) {
+  if (java::read_interface(env, release) != CASBOOK_JAVA_INTERFACE) {
     java::throw_in_java(env, "java/lang/UnsatisfiedLinkError",
-                        "the native library of casbook " CASBOOK_VERSION " is older than this jar");
+                        "the native library of casbook " CASBOOK_VERSION
+                        " does not fit this jar. Rebuild the program with the jar of that release");
     return JNI_ERR;
   }
   auto* const register_methods = reinterpret_cast<decltype(&casbook_register_methods)>(
       java::find_in_first_copy("casbook_register_methods"));
-  return register_methods && register_methods(env, interface) ? JNI_VERSION_10 : JNI_ERR;
+  return register_methods && register_methods(env) ? JNI_VERSION_10 : JNI_ERR;
 }

@@ -115,7 +115,7 @@ class RequestDecoder {
   void get(client::AcquireLease& of) {
     read(of.name, of.wait);
     read_if_set(of.ttl, of.permits);
-    if (!rest_.empty()) read(of.owner, of.value);  // The jar of release 0.4 sends neither.
+    read(of.owner, of.value);
   }
 
   void get(client::AcquireLock& of) {

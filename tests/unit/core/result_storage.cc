@@ -1,5 +1,5 @@
-// A Result has the layout, the traits and the behaviour that it had in release 0.4, where its
-// content was a std::variant.
+// A Result has the layout, the traits and the behaviour of a std::variant. The layout is part of
+// the ABI, which tests/install/abi cannot record for a template.
 #include <gtest/gtest.h>
 
 #include <array>
@@ -59,7 +59,7 @@ static_assert(std::is_standard_layout_v<Result<int>> && std::is_standard_layout_
 
 const Error kLongError{.code = Code::io_error, .detail = std::string(100, 'x')};
 
-// Reads the bytes of a Result as a program of release 0.4 does.
+// Reads the bytes of a Result as those of a variant.
 template <class T, class Stored>
 const std::variant<T, Error>& view_as_released(const Result<Stored>& result) {
   const void* bytes = &result;
@@ -67,7 +67,7 @@ const std::variant<T, Error>& view_as_released(const Result<Stored>& result) {
   return static_cast<const Released<T>*>(bytes)->content;
 }
 
-TEST(ResultStorage, HasTheBytesOfRelease04) {
+TEST(ResultStorage, HasTheBytesOfAVariant) {
   EXPECT_EQ(std::get<int>(view_as_released<int>(Result<int>(7))), 7);
   EXPECT_EQ(std::get<Error>(view_as_released<Large>(Result<Large>(kLongError))).detail,
             kLongError.detail);

@@ -30,13 +30,13 @@ final class Connection {
   // The collector and the closer need room for native code, however small -Xss is.
   private static final long STACK_BYTES = 1 << 20;
   private static final Outcome<?> CLOSED = new Outcome.Unresolved<>(
-      Failure.of(Code.WAIT_CANCELLED, "the client is closed" + Failure.RETRY_USELESS));
+      Failure.of(Code.WAIT_CANCELLED, "the client is closed", false));
   private static final Outcome<?> FULL = new Outcome.Unresolved<>(Failure.of(Code.BACKPRESSURE,
-      "the client's queue is full of futures whose dependent stages have not returned"));
+      "the client's queue is full of futures whose dependent stages have not returned", true));
   private static final Outcome<?> FOREIGN_LEASE = new Outcome.Unresolved<>(Failure.of(
-      Code.BAD_ARGUMENT, "lease: expected a lease of this client" + Failure.RETRY_USELESS));
+      Code.BAD_ARGUMENT, "lease: expected a lease of this client", false));
   private static final Failure INTERRUPTED =
-      Failure.of(Code.WAIT_CANCELLED, "the thread was interrupted");
+      Failure.of(Code.WAIT_CANCELLED, "the thread was interrupted", true);
 
   private final NativeClient library;
   private final long address;

@@ -12,21 +12,18 @@ import java.util.OptionalInt;
  * @param position where the refusal was recorded or judged, or 0
  * @param posting the index of the posting that was the cause
  * @param payment the index of the linked transfer that was the cause
+ * @param mustRetry the result of {@link Outcome#mustRetry}
  */
 public record Failure(Code code, String message, boolean recorded, boolean replayed, long position,
-    OptionalInt posting, OptionalInt payment) {
-  // Ends the message of an unresolved request that must not be retried, as in answer_encoder.h. A
-  // further component, here or in Unresolved, would break the record patterns of existing programs.
-  static final String RETRY_USELESS = "; a retry cannot help";
-
-  static Failure of(Code code, String detail) {
+    OptionalInt posting, OptionalInt payment, boolean mustRetry) {
+  static Failure of(Code code, String detail, boolean mustRetry) {
     String message = code.name().toLowerCase(Locale.ROOT) + ": " + detail;
     return new Failure(code, message, false, false, 0,
-        OptionalInt.empty(), OptionalInt.empty());
+        OptionalInt.empty(), OptionalInt.empty(), mustRetry);
   }
 
   static Failure read(Decoder in) {
     return new Failure(Code.of(in.number()), in.text(), in.flag(), in.flag(), in.number(),
-        in.optionalInteger(), in.optionalInteger());
+        in.optionalInteger(), in.optionalInteger(), in.flag());
   }
 }

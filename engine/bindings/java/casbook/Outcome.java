@@ -14,8 +14,7 @@ public sealed interface Outcome<T> {
    * which this is false needs a person or another client, as after a conflict or a close.
    */
   default boolean mustRetry() {
-    return this instanceof Unresolved<T> unresolved
-        && !unresolved.failure().message().endsWith(Failure.RETRY_USELESS);
+    return this instanceof Unresolved<T> unresolved && unresolved.failure().mustRetry();
   }
 
   /** The request was carried out, at the client's level. A {@code Void} value is null. */

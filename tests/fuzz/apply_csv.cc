@@ -75,7 +75,7 @@ TEST_F(ApplyFuzz, AnswersEveryFileByItsExitCode) {
     Random random(seed);
     std::ofstream(path, std::ios::binary | std::ios::trunc) << (random.one_in(4) ? sound_file(seed) : mutated(sound_file(seed), random));
     const std::string before = available("bob");
-    const Ended ended = run({"apply", "b", path, "--processes", "1", "--json"});
+    const Ended ended = run({"apply", "b", path, "--json"});
     ASSERT_TRUE(ended.exit_code != 2 || available("bob") == before) << "seed " << seed;
     ASSERT_TRUE(ended.exit_code >= 0 && ended.exit_code <= 2)
         << "seed " << seed << ": " << ended.exit_code << " " << ended.err;
@@ -99,7 +99,7 @@ TEST_F(ApplyFuzz, ACutFilePaysNothingElseThanTheWholeOne) {
     const std::string whole = shuffled_file(seed, random);
     for (const size_t bytes : {random.below(whole.size()), whole.size()}) {
       std::ofstream(path, std::ios::binary | std::ios::trunc) << whole.substr(0, bytes);
-      const Ended ended = run({"apply", "b", path, "--processes", "1", "--json"});
+      const Ended ended = run({"apply", "b", path, "--json"});
       ASSERT_TRUE(ended.exit_code == 0 || bytes < whole.size())
           << "seed " << seed << ": " << ended.out << ended.err;
     }

@@ -1,5 +1,4 @@
 """`casbook apply` with a gateway's URL."""
-import fcntl
 import itertools
 import json
 import re
@@ -210,21 +209,13 @@ class Messages(ApplyCase):
         self.redis(f"CASBOOK.UNLOCK {LEASE} another")
         self.assertEqual([run.wait(60) for run in runs], [0, 0])
         self.assertEqual((self.available("alice"), self.redis("EXISTS", LEASE)), ("100.00", 0))
-        with (self.host.shm / "casbook.b").open("r+b") as arena:
-            fcntl.lockf(arena, fcntl.LOCK_EX, 1, 1 << 62)  # as a run of release 0.3 does
-            self.assertEqual(self.redis("CASBOOK.APPLYING RECORDED"), 1)
-            path = self.write(message("N", batch([SHOP])))
-            runs = [Process(self, CASBOOK, "apply", *book, path) for book in books]
-            until(lambda: any("waiting for another" in run.said() for run in runs))
-            self.assertEqual(self.available("shop"), "0.00")
-        self.assertEqual(([run.wait(60) for run in runs], self.redis("CASBOOK.APPLYING RECORDED")), ([0, 0], 0))
 
     def test_files_that_were_paid_without_a_record_are_recognised(self) -> None:
         self.counts(self.write(message("first", batch([SHOP]))), self.host)
         blind = url_of(self.gateway, user="blind")
         confirm(f"apply B {self.write(message('M', batch([ALICE])))}", blind, 0, "cannot use the record")
         self.assertEqual(self.counts(self.write(message("M", batch([ALICE], "C"))), self.url), (0, 1))
-        self.assertEqual(self.redis("CASBOOK.APPLYING LEVEL best"), 0)  # as a command of release 0.3 asks
+        self.redis("CASBOOK.FILEWRITE", "3", "0", "\0" * 88)  # the mark that a command of release 0.3 has left in a book
         casbook("pay B --id N/B/1 --debit bank=100 --credit alice=100 --reference Invoice", self.url, 0)
         self.assertEqual(self.counts(self.write(message("N", batch([ALICE], "C"))), self.host), (0, 1))
 
@@ -309,7 +300,7 @@ class AcrossGroups(ClusterCase):
     def apply(self, text: str, book: Any) -> Any:
         path = self.folder / "rows"
         path.write_text(text)
-        summary = ask(f"apply B {path} --processes 1", book, 0)
+        summary = ask(f"apply B {path}", book, 0)
         return summary["executed"], summary["replayed"]
 
     def test_one_process_spends_money_only_after_an_earlier_row_has_credited_it(self) -> None:

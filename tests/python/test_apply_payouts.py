@@ -139,7 +139,7 @@ class HoldRows(FileScene):
 
 class Batches(FileScene):
     def test_ids_never_change(self):
-        self.apply(payouts("alice,1,Rent", "alice,1,Rent"), *PAYOUT, "--processes", "1")
+        self.apply(payouts("alice,1,Rent", "alice,1,Rent"), *PAYOUT)
         self.confirm(payouts("alice,1,Rent"), *PAYOUT[:5], "a name that is long")
         self.assertEqual([payment["id"] for payment in self.host.ask("payment search till")],
                          ["march/e1d812e95b6896ef-1", "march/e1d812e95b6896ef-2",

@@ -299,7 +299,7 @@ class KilledWorker(FileScene):
             f"a{n},bank,carol,1,EUR\nb{n},carol,bob,1,EUR\nc{n},carol,alice,1,EUR\n" for n in range(3001)))
         daemon = self.host.start().daemon
         daemon.pause()  # so that the worker has to wait when the record ring is full
-        applying = self.host.spawn(f"apply till {self.file} --processes 1 --timeout 60s --json")
+        applying = self.host.spawn(f"apply till {self.file} --timeout 60s --json")
         until(lambda: "bob" in self.received())
         children = pathlib.Path(f"/proc/{applying.pid}/task/{applying.pid}/children")
         os.kill(int(children.read_text()), signal.SIGKILL)

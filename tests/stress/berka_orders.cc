@@ -132,7 +132,7 @@ class BerkaOrders : public ::testing::Test {
   }
 
   Words apply_words() const {
-    return bench_.words({"apply", "berka", csv_, "--processes", "4", "--open-accounts", "--json"});
+    return bench_.words({"apply", "berka", csv_, "--open-accounts", "--json"});
   }
 
   // Kills a worker whenever the book has got as far as a number drawn beforehand.

@@ -98,10 +98,7 @@ Result<std::optional<book::IdAnswer>> DryRunSource::find_answer(const book::Comp
   const auto [book_content, code, position] = kept->value_or(SpoolMap::Value{*held_content});
   const Payment sent = book_.with_book_handles(payment);
   const auto in_book = book::Compound::of_one(sent, request.terms_of(index));
-  // A gateway of release 0.3 does not tell the content of a hold.
-  const bool is_same = book_content == 0 ? payment.postings()[0].account.index == hold.account() &&
-                                               payment.postings()[0].amount == hold.amount()
-                                         : book::content_of(in_book, 0) == book_content;
+  const bool is_same = book::content_of(in_book, 0) == book_content;
   return std::optional(book::IdAnswer{.code = static_cast<uint8_t>(code),
                                       .position = position,
                                       .content = is_same ? content : ~content});

@@ -10,7 +10,6 @@
 #include "base/quote.h"
 #include "book/accounts/slot_table.h"
 #include "service/history/file_payment_ids.h"
-#include "service/message_lock.h"
 
 namespace casbook::files {
 

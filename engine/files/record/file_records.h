@@ -5,6 +5,7 @@
 // that a file will need. So a series of links may have stray blocks, which all calls pass over.
 #pragma once
 
+#include "base/error.h"
 #include "book/file_block.h"
 #include "files/record/recorded_file.h"
 
@@ -12,7 +13,7 @@ namespace casbook::files {
 
 // Returns whether the error says that this book, or this user, cannot keep the record.
 inline bool is_without_records(const Error& error) {
-  return error.code == Code::format_older || error.code == Code::no_permission;
+  return error.reason == base::Reason::no_file_record || error.code == Code::no_permission;
 }
 
 // Returns whether the book is a group of a sharded deployment. Payment IDs then move away from the

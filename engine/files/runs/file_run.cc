@@ -415,8 +415,7 @@ Result<void> FileRun::begin(const Result<std::shared_ptr<service::LedgerService>
     done = Withdrawals(**book).withdraw(withdrawn_keys_, {table->tag, table->version});
   if (done) done = append(**book, false);
   is_recorded_ = static_cast<bool>(done);
-  // A cluster that refuses the record for its format has never had one.
-  const bool has_no_record = !done && done.error().code == Code::format_older;
+  const bool has_no_record = !done && done.error().reason == base::Reason::no_file_record;
   return has_no_record && withdrawn_keys_.empty() ? Result<void>() : done;
 }
 

@@ -1,7 +1,7 @@
 // What one run of `casbook apply` reads from the record of files, and adds to it.
 //
 // The calls are made in this order. A run that is recorded must hold the turn of
-// service/message_lock.h throughout.
+// cli/apply/file_turn.h throughout.
 #pragma once
 
 #include "files/reports/apply_summary.h"

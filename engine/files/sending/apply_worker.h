@@ -10,9 +10,8 @@
 
 namespace casbook::files {
 
-// Returns whether an error refuses the row, and is not a failure of the environment. With
-// format_older, the row asks for what the book's format lacks.
-inline bool is_about_row(const Error& error) { return error.code < Code::book_missing || error.code == Code::format_older; }
+// Returns whether an error refuses the row, and is not a failure of the environment.
+inline bool is_about_row(const Error& error) { return error.code < Code::book_missing; }
 
 struct ApplySetting {
   std::function<Result<std::shared_ptr<service::LedgerService>>()> open_book;  // in the worker's process

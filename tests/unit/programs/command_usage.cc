@@ -55,7 +55,7 @@ TEST_F(CommandUsage, MessagesNameTheArgumentAndWhatWasExpected) {
   expect_usage({"lease", "acquire", "b", "l", "--ttl", "36526d"}, {"ttl", "100 years"});
   expect_usage({"lease", "release", "b", "l", "--token", "t"}, {"--token", "whole number"});
   expect_usage({"apply", "b"}, {"FILE", "required"});
-  expect_usage({"apply", "b", "f", "--processes", "0"}, {"--processes", "1 to 256"});
+  expect_usage({"apply", "b", "f", "--wait", "1ms"}, {"--wait", "100ms to 24h"});
   expect_usage({"apply", "b", "f", "--min-available", "0"}, {"--min-available", "--open-accounts"});
 }
 

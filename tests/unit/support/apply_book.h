@@ -24,7 +24,7 @@ class ApplyBook : public CommandBook {
   Words words(const std::string& text, const Words& more = {}) const {
     std::remove(file().c_str());  // apply gives an old file that was just written time to grow
     std::ofstream(file(), std::ios::binary) << text;
-    Words all{"apply", "b", file(), "--processes", "4", "--json"};
+    Words all{"apply", "b", file(), "--json"};
     all.insert(all.end(), more.begin(), more.end());
     return bench_.words(all);
   }

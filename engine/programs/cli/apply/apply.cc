@@ -183,7 +183,6 @@ ExitCode check_plan(const ApplyArguments& arguments, const ApplyTarget& target, 
                  {"would_refuse", summary.refused},
                  {"rejected", summary.rejected},
                  {"duplicates", would->duplicates},
-                 {"not_compared", 0},  // kept for scripts: every known id is compared
                  {"cut", false},
                  {"reasons", summary.reasons},
                  {"new_accounts", plan.new_accounts.size()},

@@ -32,12 +32,9 @@ std::string explain_leader(const std::string& book, const std::string& directory
   if (!cluster.clustered)
     return "the rows were not synced to disk in time (daemon: " + status.journal.state +
            "): apply the same file again";
-  if (cluster.leads || (cluster.forwards && does_another_lead(cluster)))
+  if (cluster.leads || does_another_lead(cluster))
     return "a majority of the cluster did not acknowledge the rows in time: apply the same file "
            "again";
-  if (does_another_lead(cluster))
-    return "node " + std::to_string(cluster.leader) + " at " + cluster.leader_address +
-           " is the leader: apply the same file there";
   const raft::Configuration members = read_kept_members(status.journal.directory);
   std::string others;
   for (const NodeStatus& node : cluster.nodes) {

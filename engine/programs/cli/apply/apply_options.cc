@@ -164,8 +164,6 @@ void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
       .add_option("--save-template", arguments.saved_template,
                   "Save the options that say how FILE is read")
       ->type_name("PATH");
-  add_whole_number(command, "--processes", arguments.processes,
-                   "Has no effect: one process pays the rows in order");
   CLI::Option* open = command.add_flag("--open-accounts", arguments.plan.opens_accounts,
                                        "Open each missing payee, in the ledger of its row");
   add_limit(command, "--min-available", arguments.limits.min_available,
@@ -204,8 +202,7 @@ void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
   group_options(command, "Options that overrule a refusal",
                 {"--last-row-complete", "--new-message", "--repeats", "--accept", "--paid-before",
                  "--ids-as-written"});
-  group_options(command, "",
-                {"--processes", "--strict"});  // They are accepted for scripts of earlier releases.
+  group_options(command, "", {"--strict"});  // It has no effect, so the help omits it.
 }
 
 std::string name_table(const std::string& path) {
@@ -225,9 +222,6 @@ std::string find_rejects_path(const ApplyArguments& arguments) {
 }
 
 Result<void> check_apply_arguments(const ApplyArguments& arguments) {
-  constexpr uint64_t kProcessesMax = 256;
-  if (arguments.processes < 1 || arguments.processes > kProcessesMax)
-    return base::bad_argument("--processes: expected 1 to " + std::to_string(kProcessesMax));
   const std::chrono::milliseconds wait = arguments.level.timeout;
   if (wait < std::chrono::milliseconds(100) || wait > std::chrono::hours(24))
     return base::bad_argument("--wait: expected 100ms to 24h");

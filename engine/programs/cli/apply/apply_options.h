@@ -11,7 +11,6 @@ struct ApplyArguments {
   std::string book, file, rejects, status_report;
   std::string template_path, saved_template;
   files::PlanOptions plan;
-  uint64_t processes = 1;
   service::LimitsText limits;  // of the accounts that it opens
   files::ExpectedFile expected;
   service::LevelOptions level;  // its timeout also limits each wait for a leader

@@ -48,7 +48,7 @@ struct FileArguments {
 };
 
 Error refuse_sharded_files() {
-  return base::error_of(Code::format_older, "casbook file does not work with a sharded book");
+  return base::bad_argument("casbook file does not work with a sharded book");
 }
 
 ExitCode list_files(const FileArguments& arguments, const Common& common) {

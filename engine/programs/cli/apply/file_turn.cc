@@ -3,13 +3,12 @@
 #include <condition_variable>
 
 #include <thread>
-#include "api/book_impl.h"
 #include "base/random_word.h"
+#include "book/file_block.h"
 #include "cli/apply/apply_leader.h"
 #include "cli/job_guards.h"
 #include "cli/stop_signals.h"
 #include "client/wire/reply_reader.h"
-#include "service/message_lock.h"
 #include "shared/output.h"
 
 namespace casbook::cli {
@@ -20,6 +19,8 @@ namespace {
 constexpr std::chrono::milliseconds kTurnTtl{15'000};
 constexpr std::chrono::seconds kTurnRenewalInterval{2};
 constexpr std::chrono::milliseconds kTurnPause{100};
+constexpr const char* kWaitingForTurn =
+    "waiting for another casbook apply, which may be paying the same message";
 
 std::jthread keep_renewing(const std::function<void()>& renew) {
   const StopSignals blocked;  // The thread must not take the signals that the run waits for.
@@ -56,7 +57,8 @@ class RemoteTurn {
  public:
   RemoteTurn(client::GatewayUrl url, const ApplyTarget& target, const std::string& description)
       : client_(std::move(url), target.timeout(), true),
-        is_recorded_(target.remote()->has_file_commands()),
+        grant_timeout_(
+            std::min<std::chrono::milliseconds>(target.timeout(), std::chrono::minutes(1))),
         owner_(description + " " + std::to_string(base::random_word())) {}
 
   // NOLINTNEXTLINE(bugprone-exception-escape): as a kill, after which the lease expires
@@ -75,7 +77,7 @@ class RemoteTurn {
       const auto taken = try_take();
       if (!taken) return taken.error();
       if (*taken) break;
-      if (!std::exchange(has_told, true)) print_error(service::kWaitingForMessage);
+      if (!std::exchange(has_told, true)) print_error(kWaitingForTurn);
     }
     renewer_ = keep_renewing([this] { (void)!renew(); });
     return token_;
@@ -94,30 +96,25 @@ class RemoteTurn {
   }
 
   Result<bool> try_take() {
-    if (token_ != Position{}) {
-      const auto renewed = renew();
-      if (!renewed && renewed.error().code != Code::lease_missing) return renewed.error();
-      if (!renewed) token_ = {};
-    }
-    if (token_ == Position{}) {
-      const auto token = client::read_reply(send("CASBOOK.LOCK"), [](client::ReplyPart reply) {
-        return reply.is_nil() ? Position{} : reply.position();
-      });
-      if (!token) return token.error();
-      token_ = *token;
-    }
+    const auto token = client::read_reply(send("CASBOOK.LOCK"), [](client::ReplyPart reply) {
+      return reply.is_nil() ? Position{} : reply.position();
+    });
+    if (!token) return token.error();
+    token_ = *token;
     if (token_ == Position{}) return false;
-    // This also waits until no failover can undo the grant, and give its token to another run.
-    std::vector<std::string> words{"CASBOOK.APPLYING", "LEVEL", "best"};
-    if (is_recorded_) words.insert(words.begin() + 1, "RECORDED");
-    return client::read_reply(client_.call({words}),
-                              [](client::ReplyPart reply) { return !reply.flag(); });
+    // Until the grant is durable, a failover can undo it, and give its token to another run. As a
+    // search, the request ends with `undone` in that case, and is not repeated.
+    const auto kept = client_.call({.words = {"CASBOOK.WAIT", std::to_string(token_.value)},
+                                    .is_search = true,
+                                    .search_timeout = grant_timeout_});
+    if (!kept && kept.error().code != Code::undone) return kept.error();
+    return static_cast<bool>(kept);
   }
 
   std::mutex mutex_;
   client::GatewayClient client_;
-  const bool is_recorded_;
-  const std::string name_{service::kMessageLease};
+  const std::chrono::milliseconds grant_timeout_;
+  const std::string name_{book::kMessageLease};
   const std::string owner_;
   Position token_;
   std::jthread renewer_;
@@ -130,20 +127,13 @@ Result<FileTurn> take_local_turn(const ApplyTarget& target, const std::string& d
   auto session = book->open_session(Level::memory);
   if (!session) return session.error();
   const AcquireOptions options{.ttl = kTurnTtl, .value = description};
-  auto grant = session->try_acquire(service::kMessageLease, options);
+  auto grant = session->try_acquire(book::kMessageLease, options);
   if (!grant && grant.error().code == Code::lease_held) {
-    print_error(service::kWaitingForMessage);
-    grant = session->wait_acquire(service::kMessageLease, options, kLeaseTtlMax);
+    print_error(kWaitingForTurn);
+    grant = session->wait_acquire(book::kMessageLease, options, kLeaseTtlMax);
   }
   if (!grant) return grant.error();
   const auto held = std::make_shared<LocalTurn>(std::move(*session), grant->lease);
-  const auto core = BookAccess::core_of(*book);
-  // Ends when the runs of release 0.3 have.
-  for (;; std::this_thread::sleep_for(kTurnPause)) {
-    const auto is_locked = service::is_any_message_locked(core->mapping->path());
-    if (!is_locked) return is_locked.error();
-    if (!*is_locked) break;
-  }
   if (auto leading = expect_leading(*book, target); !leading) return leading.error();
   return FileTurn{held->lease.token, [held] { return held->renew(); }};
 }
@@ -166,7 +156,7 @@ Result<FileTurn> take_file_turn(const ApplyTarget& target, PaymentIds ids) {
 Result<std::vector<service::NamedGuard>> list_run_guards(const ApplyTarget& target,
                                                          const FileTurn& turn, bool is_unguarded) {
   std::vector<service::NamedGuard> guards;
-  if (turn.token != Position{}) guards.push_back({std::string(service::kMessageLease), turn.token});
+  if (turn.token != Position{}) guards.push_back({std::string(book::kMessageLease), turn.token});
   const auto book = target.observe();
   return book ? add_job_guards(std::move(guards), **book, is_unguarded) : book.error();
 }

@@ -1,7 +1,8 @@
-// The turn of a command whose payments depend on what it has read: see service/message_lock.h.
+// The turn of a command whose payments depend on what it has read. Runs take turns, so that two
+// versions of a file never both find an order unpaid.
 //
-// It is a lease with a TTL, which a thread renews. If the lease is lost all the same, its token
-// makes the book refuse this run's further payments.
+// The turn is the lease book::kMessageLease, with a TTL, which a thread renews. If the lease is
+// lost all the same, its token makes the book refuse this run's further payments.
 #pragma once
 
 #include "cli/apply/apply_target.h"

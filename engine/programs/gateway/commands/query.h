@@ -21,7 +21,6 @@ struct Query {
   const char* since_keyword = "SINCE";
   bool is_here = false;  // asks the receiving group, instead of routing by an account
   bool is_recent = false;
-  bool is_recorded = false;
   bool wants_details = false;
   std::optional<PaymentId> payment{};
   std::optional<std::string_view> text_cursor{};

@@ -11,7 +11,7 @@ class Stamps(BookCase):
     is_served = has_accounts = True
 
     def read_stamp(self):
-        return fields(self.redis("CASBOOK.IDENTITY"))["position"]
+        return fields(self.redis("CASBOOK.IDENTITY 1"))["position"]
 
     def test_an_ended_attempt_is_refused_with_the_stamp_for_a_new_one(self):
         stamp = self.read_stamp()
@@ -26,7 +26,7 @@ class Stamps(BookCase):
 
     def test_a_stamp_expires_with_the_id_window(self):
         self.host.casbook("resize b --window 1s")
-        stamp = until(lambda: (identity := fields(self.redis("CASBOOK.IDENTITY")))["window_ms"] == "1000" and identity)["position"]
+        stamp = until(lambda: (identity := fields(self.redis("CASBOOK.IDENTITY 1")))["window_ms"] == "1000" and identity)["position"]
         self.assertEqual(fields(self.redis(f"{payment('first')} STAMP {stamp}"))["replayed"], 0)
         ids = itertools.count()
         until(lambda: "wait_cancelled" in self.redis(f"{payment(next(ids))} STAMP {stamp}"))

@@ -167,7 +167,7 @@ class Forwarded(ForwardingCase):
     def test_the_row_of_a_run_that_has_ended_does_not_pay_after_a_decline(self):
         self.host, paused = self.leader(), self.followers()[0].gateway
         run, request = paused.connect(), payment("row", payee="carol")
-        run("CASBOOK.IDENTITY")  # `apply` begins with this.
+        run("CASBOOK.IDENTITY 1")  # `apply` begins with this.
         paused.pause()
         self.addCleanup(paused.send_signal, signal.SIGCONT)
         run.send(request).socket.shutdown(socket.SHUT_WR)

@@ -8,12 +8,12 @@ from owned_locks import FOREVER, join_line
 def expect_ended_attempt(case, wire, other):
     for key, kind in ("k", ""), ("s", "SHARED"):
         request = f"CASBOOK.LOCK {key} me TTL forever {kind} STAMP "
-        stamp = fields(wire("CASBOOK.IDENTITY"))["position"]
+        stamp = fields(wire("CASBOOK.IDENTITY 1"))["position"]
         case.assertEqual(other(f"CASBOOK.CANCEL {key} me STAMPED"), 0)
         refusal = wire(request + stamp)
         case.assert_refused(refusal, "wait_cancelled.* is the stamp for the next attempt")
         case.assertIsNone(wire(f"CASBOOK.TOKEN {key} me"))
-        case.assertTrue(wire(request + fields(other("CASBOOK.IDENTITY"))["position"]).isdigit())
+        case.assertTrue(wire(request + fields(other("CASBOOK.IDENTITY 1"))["position"]).isdigit())
 
 
 def expect_turn_without_grant(case, holder, gateway):

@@ -10,6 +10,7 @@ import threading
 from typing import Any
 
 from access import hashed
+from casbook import Client, Error
 from cases import CASBOOK, BookCase, Case, Gateway, GroupCase, Host, needs
 from forwarding import ForwardingCase
 from groups import ALICE, BANK, BOB, SHOP, ClusterCase
@@ -241,7 +242,7 @@ class Rights(BookCase):
         wire = gateway.connect()
         wire("AUTH till any")
         self.assertEqual(wire("CASBOOK.USED", "secret\nunused"), [1, 0])
-        for request in "CASBOOK.IDS a 1", "CASBOOK.TAGGED 0", "CASBOOK.APPLYING", "CASBOOK.SEARCH ACCOUNT alice":
+        for request in "CASBOOK.IDS a 1", "CASBOOK.TAGGED 0", "CASBOOK.SEARCH ACCOUNT alice":
             self.assert_refused(wire(request), "^NOPERM")
 
     def test_a_password_comes_from_the_environment_and_is_never_printed(self) -> None:
@@ -341,12 +342,29 @@ class Doubts(BookCase):
             self.assertEqual(ask(line, self.start_proxy(b"", command=command))["level"], "durable")
             self.assertFalse(ask("account show B alice", direct)[field])
 
-    def test_a_change_is_sent_only_once_to_a_gateway_that_refuses_its_condition(self) -> None:
-        self.gateway = start_with_users(self.host, USERS, "--socket", "none")
-        unknown_option = self.gateway.connect()("CASBOOK.CHANGEACCOUNT alice UNKNOWN 1")
-        refusal, line = f"-{unknown_option}\r\n".encode(), "account freeze B alice --timeout 30s"
-        casbook(line, self.start_proxy(refusal, command=b"CHANGEACCOUNT"), 0)
-        casbook(line, self.start_proxy(refusal, b"", command=b"CHANGEACCOUNT"), 4)
+    def test_a_gateway_with_another_protocol_is_refused_at_once(self) -> None:
+        wire = self.gateway.connect()
+        for request in "CASBOOK.IDENTITY", "CASBOOK.IDENTITY PIN", "CASBOOK.IDENTITY 2 OTHER":
+            self.assert_refused(wire(request), "^CASBOOK bad_argument retry=never reason=other_protocol .*gateways first")
+        numbered = f"-{wire('CASBOOK.IDENTITY 2')}\r\n".encode()
+        unnumbered = b'-CASBOOK bad_argument retry=never - option: expected only PIN, got "1"\r\n'
+        for refusal, cause in (numbered, "has another protocol"), (unnumbered, "is older than this program"):
+            # The login is one pipeline, whose first reply is OK. A second attempt would reach the real gateway, and succeed.
+            refused = casbook(self.PAY, self.start_proxy(b"+OK\r\n" + refusal, command=b"CASBOOK.IDENTITY"), 3)
+            self.assertRegex(refused.stderr, f"{cause}.*gateways first")
+            with self.assertRaisesRegex(Error, f"{cause}.*gateways first"):
+                Client(self.start_proxy(b"+OK\r\n" + refusal, command=b"CASBOOK.IDENTITY"))
+        self.assertEqual(self.available("alice"), "0.00")
+
+    def test_the_reason_and_the_amount_of_a_refusal_are_fields(self) -> None:
+        self.redis("CASBOOK.PAY p EUR DEBIT bank 1 CREDIT alice 1")
+        self.assert_refused(self.redis("CASBOOK.REFUND r EUR OF p AMOUNT 2"), " reason=rest_of_payment amount=100 - ")
+        gateway = start_with_users(self.host, USERS, "--socket", "none")
+        blind = gateway.connect()
+        blind("AUTH blind any")
+        refusal = blind("CASBOOK.REFUND s EUR OF p AMOUNT 2")
+        self.assert_refused(refusal, "refund_exceeded")
+        self.assertNotRegex(refusal, "reason=|amount=")
 
     def test_a_gateway_that_is_dead_or_hangs_is_skipped(self) -> None:
         dead, hung = (self.another_gateway(listen=f"{self.host.address}:0") for _ in range(2))

@@ -1,7 +1,7 @@
 // A request of the client, with what its attempts have found out.
 #pragma once
 
-#include <list>
+#include <map>
 #include <thread>
 
 #include <casbook/client.h>
@@ -100,11 +100,9 @@ struct Request {
   uint32_t repeat_count = 0;
   uint32_t slow_search_count = 0;
   uint32_t gap_count = 0;
-  int64_t poll_pause_ns = 20'000'000;       // between the attempts of a wait, at most
   std::string cursor;                       // how far a subscription has got
   HolderId holder;                          // of the lease that it acquires
   uint64_t arrival = 0;                     // its place in the line of that lease, or 0
-  bool polls_lease = false;                 // The book cannot keep it in that line.
   HoldingPtr released;                      // the grant that it releases in the book
   std::optional<Position> unchanged_since;  // makes the change of an account safe to repeat
   uint64_t group = 0;                       // which has that position
@@ -135,7 +133,6 @@ struct Request {
   std::unique_ptr<Error> obstacle_;  // of the last attempt that is over
   PlaceIn<uint64_t> open_;
   PlaceIn<int64_t> paused_;
-  std::optional<std::list<RequestPtr>::iterator> in_line_;
   PlaceIn<std::pair<std::string, std::string>> of_owner_;
   // What waits for this request: an acquisition for the release of its attempt in doubt, or a
   // capture for the lookup of its hold.

@@ -12,6 +12,7 @@ namespace casbook::client {
 namespace {
 
 constexpr int64_t kRetryPauseNsMax = 100 * base::kNsPerMs;
+constexpr int64_t kPollPauseNsMax = 20 * base::kNsPerMs;  // between the attempts of a wait
 constexpr int64_t kSweepPauseNsMin = 2 * base::kNsPerMs;  // A sweep visits all open requests.
 
 std::chrono::milliseconds wait_of(const AnyRequest& request) {
@@ -47,7 +48,7 @@ void RequestQueue::admit(const RequestPtr& request, int64_t now_ns) {
   if (is_closed_ && has_caller(*request)) return end(request, unresolved(client_closed()));
   next_sweep_ns_ = std::min(next_sweep_ns_, request->deadline_ns);
   if (const auto* const claim = std::get_if<AcquireLease>(&request->asked))
-    return admit_acquisition(request, *claim, now_ns);
+    return admit_acquisition(request, *claim);
   if (is_one_of<AcquireLock>(request->asked)) return continue_lock(request, now_ns);
   if (const auto* const release = std::get_if<ReleaseLease>(&request->asked)) {
     const HoldingPtr& lease = Holding::of(release->lease);
@@ -58,16 +59,12 @@ void RequestQueue::admit(const RequestPtr& request, int64_t now_ns) {
   start(request);
 }
 
-void RequestQueue::admit_acquisition(const RequestPtr& request, const AcquireLease& claim,
-                                     int64_t now_ns) {
+void RequestQueue::admit_acquisition(const RequestPtr& request, const AcquireLease& claim) {
   if (try_reenter(request)) return;
   request->holder.description = describe_holder(claim);
   if (!claim.owner.empty())
     request->of_owner_ = of_owners_.emplace(std::pair(claim.name, claim.owner), request);
-  const auto line = lines_.find(claim.name);
-  if (line == lines_.end() || request->wait_until_ns <= now_ns) return start(request);
-  request->in_line_ = line->second.insert(line->second.end(), request);
-  pause_until(request, request->wait_until_ns);
+  start(request);
 }
 
 bool RequestQueue::try_reenter(const RequestPtr& request) {
@@ -160,11 +157,8 @@ bool RequestQueue::try_settle_acquisition(const RequestPtr& request, int64_t now
 void RequestQueue::act_on_outcome(const RequestPtr& request, int64_t now_ns) {
   if (request->resumed_ && is_read(request->asked)) return finish_hold_lookup(request);
   const Resolved<AnyAnswer>& outcome = *request->outcome;
-  if (request->released) wake_line(request->released->fence().lease);
   if (const RequestPtr resumed = std::move(request->resumed_); resumed && resumed->open_) {
-    // A late copy of the release must not hit the next grant. A leader of release 0.4 cannot end
-    // attempts, but gives the same holder its grant again.
-    if (outcome || outcome.error().code != Code::format_newer) resumed->holder.id += 2;
+    resumed->holder.id += 2;  // A late copy of the release must not hit the next grant.
     pause(resumed, kRetryPauseNsMax, now_ns);
   }
   const auto* const claim = std::get_if<AcquireLease>(&request->asked);
@@ -197,15 +191,7 @@ bool RequestQueue::try_wait_on(const RequestPtr& request, int64_t now_ns) {
   }
   if (now_ns >= request->wait_until_ns) return false;
   request->obstacle_.reset();
-  if (request->polls_lease) {
-    std::list<RequestPtr>& line = lines_[std::get<AcquireLease>(request->asked).name];
-    if (!request->in_line_) request->in_line_ = line.insert(line.end(), request);
-    if (line.front() != request) {
-      pause_until(request, request->wait_until_ns);
-      return true;
-    }
-  }
-  pause(request, std::min(request->poll_pause_ns, request->wait_until_ns - now_ns), now_ns);
+  pause(request, std::min(kPollPauseNsMax, request->wait_until_ns - now_ns), now_ns);
   return true;
 }
 
@@ -214,22 +200,10 @@ void RequestQueue::end(const RequestPtr& request, Resolved<AnyAnswer>&& outcome)
   request->has_ended.store_release(true);  // [request-ended] before its caller learns of the end
   request->outcome = std::move(outcome);
   if (request->paused_) paused_.erase(*std::exchange(request->paused_, std::nullopt));
-  leave_lines(request);
+  if (request->of_owner_) of_owners_.erase(*std::exchange(request->of_owner_, std::nullopt));
   open_.erase(*std::exchange(request->open_, std::nullopt));
   if (const RequestPtr step = request->step_.lock(); step && step->open_)
     end(step, unresolved({Code::wait_cancelled}));
-}
-
-void RequestQueue::leave_lines(const RequestPtr& request) {
-  if (request->of_owner_) of_owners_.erase(*std::exchange(request->of_owner_, std::nullopt));
-  if (!request->in_line_) return;
-  const auto line = lines_.find(std::get<AcquireLease>(request->asked).name);
-  const bool was_first = line->second.front() == request;
-  line->second.erase(*std::exchange(request->in_line_, std::nullopt));
-  if (line->second.empty())
-    lines_.erase(line);
-  else if (was_first)
-    wake_line(line->first);
 }
 
 void RequestQueue::pause_until(const RequestPtr& request, int64_t due_ns) {
@@ -242,11 +216,6 @@ void RequestQueue::pause(const RequestPtr& request, int64_t pause_ns_max, int64_
   int64_t& pause_ns = request->pause_ns_;
   pause_ns = std::min(std::max(2 * pause_ns, base::kNsPerMs), pause_ns_max);
   pause_until(request, now_ns - now_ns % pause_ns + pause_ns);
-}
-
-void RequestQueue::wake_line(const std::string& lease) {
-  const auto line = lines_.find(lease);
-  if (line != lines_.end() && line->second.front()->paused_) pause_until(line->second.front(), 0);
 }
 
 void RequestQueue::cancel(const RequestPtr& request, Error error, int64_t now_ns) {

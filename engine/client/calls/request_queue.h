@@ -7,8 +7,7 @@
 //  1. Each request ends exactly once, also while an attempt is running. No attempt follows that.
 //  2. An acquisition that may have been granted is released, and its attempts are ended, before it
 //     is tried again, and also if it has ended. Each release is retried until it succeeds.
-//  3. A backend keeps the waiters for a lease in the book's line. If it cannot, as with a gateway
-//     of release 0.4, they line up here, and only the first polls.
+//  3. The waiters for a lease do not line up here. A backend keeps them in the book's line.
 //  4. No backend gets a capture without its debit, except to end its attempts.
 //  5. No backend gets a lock, but only the acquisition or release of each of its leases.
 #pragma once
@@ -50,9 +49,7 @@ class RequestQueue {
   void start(const RequestPtr& request);
   void pause_until(const RequestPtr& request, int64_t due_ns);
   void pause(const RequestPtr& request, int64_t pause_ns_max, int64_t now_ns);
-  void admit_acquisition(const RequestPtr& request, const AcquireLease& claim, int64_t now_ns);
-  void leave_lines(const RequestPtr& request);
-  void wake_line(const std::string& lease);
+  void admit_acquisition(const RequestPtr& request, const AcquireLease& claim);
   RequestPtr start_release(const HoldingPtr& lease, int64_t now_ns);
   void start_hold_lookup(const RequestPtr& capture, AnyRequest read);
   void finish_hold_lookup(const RequestPtr& lookup);
@@ -71,7 +68,6 @@ class RequestQueue {
 
   std::multimap<uint64_t, RequestPtr> open_;  // by tag
   std::multimap<int64_t, RequestPtr> paused_;
-  std::map<std::string, std::list<RequestPtr>> lines_;
   std::multimap<std::pair<std::string, std::string>, RequestPtr> of_owners_;  // by name and owner
   HeldLeases leases_;
   size_t running_acquisitions_ = 0;

@@ -33,12 +33,8 @@ Ended resolve_ending(Request& request) {
   const Error refusal = *std::exchange(request.refusal, std::nullopt);
   if (request.in_doubt_since_ns && base::mutated(base::Mutant::client_doubt_kept))
     return unresolved(refusal);
-  if (const auto& ended = request.last.result; !ended) {
-    const bool is_older = ended.error().code == Code::format_newer;  // Release 0.4 ends no attempt.
-    if (is_older && (!request.in_doubt_since_ns || code_settles(refusal.code)))
-      return declined(refusal);
-    return give_up(request, is_older || request.defect ? refusal : ended.error());
-  }
+  if (const auto& ended = request.last.result; !ended)
+    return give_up(request, request.defect ? refusal : ended.error());
   if (!request.is_id_used) return declined(refusal);
   if (!std::exchange(request.was_id_used, true) && !request.defect) return std::nullopt;
   return has_own_id(request) ? give_up(request, refusal) : declined(refusal);
@@ -105,9 +101,7 @@ std::chrono::milliseconds search_time_of(const Request& request) {
   return std::chrono::seconds(2 << std::min(request.slow_search_count, 6U));
 }
 
-Result<void> check_level_offered(Level level, Level best, bool is_replicated) {
-  if (level == Level::quorum && !is_replicated)
-    return base::error_of(Code::level_unavailable, "the level quorum needs a cluster");
+Result<void> check_level_offered(Level level, Level best) {
   if (level <= best) return {};
   return base::error_of(Code::level_unavailable,
                         "the book has no journal. Start its daemon with casbook serve, or open the "

@@ -29,7 +29,7 @@ std::optional<FloorKey> find_floor_key(const AnyRequest& request);
 // Returns how long an attempt may wait for the history. That grows, so a long search succeeds.
 std::chrono::milliseconds search_time_of(const Request& request);
 // Returns level_unavailable if the book cannot offer the level even while its daemons run.
-Result<void> check_level_offered(Level level, Level best, bool is_replicated);
+Result<void> check_level_offered(Level level, Level best);
 
 inline Error without_retry(Error error) {
   error.reason = base::Reason::retry_useless;

@@ -220,7 +220,8 @@ Result<void> check_timeout(milliseconds timeout) {
 
 Result<void> check_options(const ClientOptions& options) {
   Checks checks;
-  checks.that(options.level <= Level::durable, "level: expected memory, quorum or durable");
+  checks.that(options.level == Level::memory || options.level == Level::durable,
+              "level: expected memory or durable. Use durable in place of quorum");
   checks.within("queue", options.queue, 1, UINT32_MAX).within("sessions", options.sessions, 1, 64);
   checks.that(!options.directory.contains('\0'), "directory: expected no NUL byte");
   return checks.also(check_timeout(options.timeout)).result();

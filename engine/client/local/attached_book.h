@@ -18,7 +18,7 @@ struct AttachedFile {
   std::shared_ptr<api::Core> core;
   Book book;  // stays in this file, and neither waits nor forwards
 
-  bool must_forward() const { return core->forwards() && !api::check_leading(*core); }
+  bool must_forward() const { return core->store.is_replicated() && !api::check_leading(*core); }
 };
 using FilePtr = std::shared_ptr<AttachedFile>;
 

@@ -38,9 +38,7 @@ Result<AnyAnswer> read_receipt(const LocalTransfer& transfer, Result<Receipt>& r
 
 api::Bytes encode_single_call(LocalTransfer& transfer) {
   if (const auto hold = transfer.find_voided_hold()) return api::encode_call(api::VoidCall{*hold});
-  const book::Compound& request = transfer.compound();
-  if (is_single_payment(request)) return api::encode_call(api::PayCall{{request.payments}});
-  return api::encode_call(api::call_of(request));
+  return api::encode_call(api::call_of(transfer.compound()));
 }
 
 Result<AnyAnswer> read_single_answer(LocalTransfer& transfer, const api::ForwardedCall& done) {
@@ -48,11 +46,6 @@ Result<AnyAnswer> read_single_answer(LocalTransfer& transfer, const api::Forward
     const auto hold = done.answer<HoldInfo>();
     if (!hold) return transfer.explain(hold.error());
     return transfer.answer(*hold);
-  }
-  if (is_single_payment(transfer.compound())) {
-    Result<Receipt> receipt = Code::outcome_unknown;
-    api::read_payment_answers(done, {&receipt, 1});
-    return read_receipt(transfer, receipt);
   }
   auto receipts = done.answer<api::CompoundCall::Answer>();
   return receipts ? transfer.answer(*receipts) : transfer.explain(receipts.error());
@@ -92,7 +85,7 @@ void ForwardedBatch::add(const RequestPtr& request, std::unique_ptr<LocalTransfe
 }
 
 void ForwardedBatch::add_alone(const RequestPtr& request, std::unique_ptr<LocalTransfer> transfer) {
-  CASBOOK_ASSERT(members_.empty() && !call_);
+  CASBOOK_ASSERT(members_.empty() && !call_ && !can_share_call(*transfer));
   api::Bytes call = encode_single_call(*transfer);
   members_.push_back({request, std::move(transfer)});
   single_call_ = std::move(call);
@@ -134,15 +127,12 @@ void ForwardedBatch::return_kept(AttemptListener& listener) {
   kept_deadline_ns_ = kNever;
 }
 
-bool ForwardedBatch::read_answers() {
+void ForwardedBatch::read_answers() {
   if (call_->precedes_book()) BookAccess::impl_of(file_->named).note_own_write(*call_->outcome());
-  if (!single_call_.empty()) return true;
+  if (!single_call_.empty()) return;
   answers_ = call_->answer<api::RequestsCall::Answer>();
   if (answers_ && answers_->size() != members_.size())
     answers_ = base::error_of(Code::outcome_unknown, "the leader's answer is incomplete");
-  if (answers_ || !call_->outcome() || answers_.error().code != Code::format_newer) return true;
-  answers_ = base::error_of(Code::backpressure, "the leader's release takes no batches");
-  return false;
 }
 
 // The transfers that end together count as one wait.

@@ -37,7 +37,7 @@ class ForwardedBatch {
   // If one of these three throws, the batch is unchanged. Precondition: it is not full.
   void add_kept(const Backend::Submission& sent, const PaymentRequest& resolved);
   void add(const RequestPtr& request, std::unique_ptr<LocalTransfer> transfer);
-  // Makes a request the only member, in a call of a kind that release 0.4 knows.
+  // Makes a request the only member, if it cannot share a call.
   void add_alone(const RequestPtr& request, std::unique_ptr<LocalTransfer> transfer);
 
   // Returns whether it has waited for its turn for so long that it will fail without being sent.
@@ -51,9 +51,8 @@ class ForwardedBatch {
   // Turns the kept members into requests in Step::forwarded.
   void return_kept(AttemptListener& listener);
 
-  // These three follow each other when the call is done. Only the second touches kept members, and
-  // the first returns whether the leader has understood the call.
-  bool read_answers();
+  // These three follow each other when the call is done. Only the second touches kept members.
+  void read_answers();
   void complete_kept(AttemptListener& listener, Level level);
   // Returns the requests, each with the result of its attempt.
   std::vector<RequestPtr> finish_requests();

@@ -130,7 +130,7 @@ class LocalBackend final : public Backend {
     const auto file = attached_.find_file();
     if (!file) return file.error();
     const api::Core& core = *(*file)->core;
-    return check_level_offered(level_, api::best_level(core), core.store.is_replicated());
+    return check_level_offered(level_, api::best_level(core));
   }
 
   Result<std::unique_ptr<Backend>> reopen(const ClientOptions& options) const override {

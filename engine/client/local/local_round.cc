@@ -311,10 +311,8 @@ void LocalRound::start(const AcquireLease& asked, Request& request) {
                   base::bad_argument(
                       "a lease in a sharded deployment needs a client with the gateways' URL"));
   const auto holder =
-      core.forwards() ? BookAccess::impl_of(file_.named).host_holder() : std::nullopt;
-  const bool stores_value = core.store.has_later_room() || !asked.value.empty();
-  const std::string value =
-      stores_value ? describe_lock(asked.name, request.holder.description) : "";
+      core.store.is_replicated() ? BookAccess::impl_of(file_.named).host_holder() : std::nullopt;
+  const std::string value = describe_lock(asked.name, request.holder.description);
   const api::AcquireCall call{.names = {lease_name_of_lock(asked.name)},
                               .options = {.ttl = asked.ttl,
                                           .owner_id = request.holder.id,

@@ -86,9 +86,7 @@ AnyAnswer LocalTransfer::answer(const HoldInfo& voided) const {
 Error LocalTransfer::explain(const Error& refusal) const {
   const service::NamedRequest& refused = steps_.find_refused(refusal);
   Error error = name_refused_account(refused, explain_refusal(refused, refusal));
-  // A gateway sends neither of these.
-  error.account.reset();
-  error.amount.reset();
+  error.account.reset();  // A gateway does not send it.
   return error;
 }
 

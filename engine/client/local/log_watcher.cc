@@ -15,10 +15,8 @@ constexpr std::chrono::milliseconds kLevelWaitMax{5};
 // No event announces that a file was removed, or that its host has lost contact with its cluster.
 constexpr int64_t kFileCheckPeriodNs = 500 * base::kNsPerMs;
 
-uint64_t find_reached_lsn(const AttachedFile& file, Level level) {
-  const commit::Store& store = file.core->store;
-  const uint64_t durable = log::durable_position(store).lsn();
-  return level == Level::quorum ? std::max(durable, log::quorum_position(store).lsn()) : durable;
+uint64_t find_durable_lsn(const AttachedFile& file) {
+  return log::durable_position(file.core->store).lsn();
 }
 
 arena::EventLine& durable_event_of(const AttachedFile& file) {
@@ -92,7 +90,7 @@ void LogWatcher::complete_ring(GuardedRing& guarded) {
   const FilePtr file = ring.file();
   if (!file) return;
   const int64_t began_ns = ring.oldest().began_ns;
-  ring.take_reached(find_reached_lsn(*file, level_), receipts_);
+  ring.take_reached(find_durable_lsn(*file), receipts_);
   if (!receipts_.empty()) {
     api::record_wait(*file->core, level_, began_ns);
     listener_->complete(receipts_);
@@ -106,7 +104,7 @@ void LogWatcher::complete_ring(GuardedRing& guarded) {
 
 bool LogWatcher::is_level_settled(Request& request) {
   const Level level = level_for(request.asked, *request.file, level_);
-  if (request.awaited.lsn() <= find_reached_lsn(*request.file, level)) return true;
+  if (request.awaited.lsn() <= find_durable_lsn(*request.file)) return true;
   if (request.file == failed_file_) {
     const auto reached = api::wait_unmeasured(*request.file->core, request.awaited, level, {});
     if (!reached && reached.error().code != Code::outcome_unknown) {

@@ -78,7 +78,7 @@ bool TransferForwarder::try_keep(const Backend::Submission& sent) {
   ForwardedBatch* batch = find_open(file, false);
   if (!batch) {
     const Position stamp = log::last_position(file->core->store);
-    if (file->core->has_moved() || is_for_older_leader(stamp)) return stop_keeping();
+    if (file->core->has_moved()) return stop_keeping();
     batch = &open_batch(file, stamp, false);
   }
   batch->add_kept(sent, *resolved);
@@ -99,9 +99,8 @@ Result<void> TransferForwarder::add(const RequestPtr& request, Resolved resolved
   if (must_stop_) return {};
   if (auto started = start_thread(); !started) return started;
   const Position stamp = request->stamp;
-  const bool is_older = is_for_older_leader(stamp);
-  is_on_follower_.store_relaxed(!is_older);
-  if (is_older || !can_share_call(*transfer)) {
+  is_on_follower_.store_relaxed(true);
+  if (!can_share_call(*transfer)) {
     waiting_.emplace_back(file, stamp, is_confirmed).add_alone(request, std::move(transfer));
   } else {
     ForwardedBatch* const open = find_open(file, is_confirmed);
@@ -164,10 +163,9 @@ void TransferForwarder::submit_waiting() {
 }
 
 void TransferForwarder::finish(Batches::iterator batch) {
-  const bool is_understood = batch->read_answers();
+  batch->read_answers();
   Batches done;
   Lock lock(mutex_);
-  if (!is_understood) older_term_ = batch->call().outcome()->term();
   batch->complete_kept(*listener_, level_);
   done.splice(done.end(), sent_, batch);
   resolved_count_ -= batch->count_resolved();

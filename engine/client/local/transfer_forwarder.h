@@ -47,7 +47,6 @@ class TransferForwarder {
   bool stop_keeping();
   ForwardedBatch* find_open(const FilePtr& file, bool is_confirmed) const;
   ForwardedBatch& open_batch(const FilePtr& file, Position stamp, bool is_confirmed);
-  bool is_for_older_leader(Position stamp) const { return stamp.term() <= older_term_; }
   bool may_send_next() const;
   void wake_if_due(Lock& lock);
   void wake(Lock& lock);
@@ -76,7 +75,6 @@ class TransferForwarder {
   size_t unanswered_count_ = 0;            // of the members of sent_
   size_t resolved_count_ = 0;              // of the members of both lists
   base::Condition has_room_;
-  uint64_t older_term_ = 0;  // Its leader knows no RequestsCall.
   bool is_asleep_ = false;
   std::shared_ptr<api::Core> sleeping_in_;  // Only this file's futex wakes the thread.
   bool keeps_none_ = false;

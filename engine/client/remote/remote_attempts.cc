@@ -1,7 +1,6 @@
 #include "client/remote/remote_attempts.h"
 
 #include "base/clock.h"
-#include "base/older_ids.h"
 #include "client/calls/answer_views.h"
 #include "client/calls/resolution.h"
 #include "client/remote/remote_protocol.h"
@@ -10,8 +9,6 @@ namespace casbook::client {
 
 namespace {
 
-constexpr size_t kUnstampedIdsMax = 1 << 18;
-constexpr int64_t kOlderGatewayPollNs = 200 * base::kNsPerMs;
 constexpr int64_t kRenewalRetryNs = 20 * base::kNsPerMs;
 
 bool is_stale_and_empty(const GatewayReply& reply) {
@@ -45,7 +42,7 @@ void RemoteAttempts::finish(const RequestPtr& request, Attempt attempt) {
   // The lease is kept free for this waiter until its turn is used or given back.
   const std::string& name = std::get<AcquireLease>(request->asked).name;
   GatewayRequest command = write_lock_command("CASBOOK.CANCEL", name, request->holder);
-  command.newer_words = {"TICKET", std::to_string(request->arrival)};
+  command.words.insert(command.words.end(), {"TICKET", std::to_string(request->arrival)});
   command.is_tagged = true;
   router_.send(
       {std::move(command), [this, request](GatewayReply&) { finished_.push_back(request); }});
@@ -99,7 +96,7 @@ void RemoteAttempts::end_acquisition(const RequestPtr& request) {
   const Holding& lease = *request->released;
   GatewayRequest command =
       write_lock_command("CASBOOK.CANCEL", lease.fence().lease, lease.holder());
-  command.newer_words = {"STAMPED"};
+  command.words.emplace_back("STAMPED");
   command.is_tagged = true;
   ask(request, std::move(command),
       [this](const RequestPtr& same, GatewayReply&) { send(same, 0); });
@@ -149,10 +146,6 @@ void RemoteAttempts::change_account(const RequestPtr& request, const std::string
 
 void RemoteAttempts::end_attempts(const RequestPtr& request) {
   const FloorKey key = *find_floor_key(request->asked);
-  if (unstamped_ids_.contains(base::canonical_text(key.id.value))) {
-    request->add_doubt(0);
-    return finish(request, {Code::format_newer, Verdict::failed});
-  }
   if (!key.payer && router_.facts()->is_sharded)
     return finish(request, {*request->refusal, Verdict::failed});
   ask(request, write_ending_command(key), [this](const RequestPtr& same, GatewayReply& reply) {
@@ -162,22 +155,13 @@ void RemoteAttempts::end_attempts(const RequestPtr& request) {
   });
 }
 
-void RemoteAttempts::remember_unstamped(const Request& request) {
-  const auto key = find_floor_key(request.asked);
-  if (!key) return;
-  if (unstamped_ids_.size() == kUnstampedIdsMax) unstamped_ids_.erase(unstamped_ids_.begin());
-  unstamped_ids_.insert(base::canonical_text(key->id.value));
-}
-
 Attempt RemoteAttempts::read_failure(Request& request, const GatewayReply& reply) {
   Error error = reply.value.error();
   if (reply.is_in_doubt && !request.refusal) {
     request.add_doubt(reply.sent_ns);
     note_release(request, true);
-    if (reply.is_of_older_release) remember_unstamped(request);
   }
   if (reply.verdict != Verdict::answered) return {error, reply.verdict};
-  if (request.refusal && reply.is_of_older_release) return {Code::format_newer, Verdict::failed};
   if (request.command || error.code == Code::undone) return {error};
   // Another host may have the history that this one lacks.
   if (error.code == Code::past_missing && router_.group_count() == 1 &&
@@ -191,13 +175,11 @@ Attempt RemoteAttempts::read_failure(Request& request, const GatewayReply& reply
 }
 
 Attempt RemoteAttempts::read_success(Request& request, GatewayReply& reply) {
-  if (reply.is_of_older_release && request.is_abandoned()) remember_unstamped(request);
   if (is_one_of<AcquireLease>(request.asked)) return read_grant(request, reply);
   if (is_one_of<FollowPayments>(request.asked) && is_stale_and_empty(reply)) {
     router_.leave(reply.gateway, host_is_stale());
     return {host_is_stale(), Verdict::repeat};
   }
-  if (reply.is_of_older_release) request.poll_pause_ns = kOlderGatewayPollNs;
   note_release(request, reply.value->type != RespValue::Type::nil);
   auto answer =
       read_reply(reply.value, [&](ReplyPart all) { return read_answer(request.asked, all); });
@@ -210,7 +192,6 @@ Attempt RemoteAttempts::read_success(Request& request, GatewayReply& reply) {
 Attempt RemoteAttempts::read_grant(Request& request, const GatewayReply& reply) {
   CASBOOK_ASSERT(backend_ != nullptr);
   const auto& claim = std::get<AcquireLease>(request.asked);
-  request.polls_lease = reply.is_of_older_release;
   if (reply.value->type == RespValue::Type::nil) return {Code::lease_held};
   request.add_doubt(reply.sent_ns);
   auto fence =

@@ -33,7 +33,6 @@ class RemoteAttempts {
   void end_acquisition(const RequestPtr& request);
   Attempt read_success(Request& request, GatewayReply& reply);
   Attempt read_grant(Request& request, const GatewayReply& reply);
-  void remember_unstamped(const Request& request);
   void renew(const std::shared_ptr<RemoteHolding>& lease);
   void schedule_renewal(const std::shared_ptr<RemoteHolding>& lease, int64_t pause_ns_min);
 
@@ -43,8 +42,6 @@ class RemoteAttempts {
   std::multimap<int64_t, std::weak_ptr<RemoteHolding>> renewals_;  // by the boot clock
   // The leases whose renewal has no reply yet, by the time at which they expire.
   std::set<std::pair<int64_t, std::shared_ptr<RemoteHolding>>> expiries_;
-  // The IDs of attempts in doubt at a gateway of release 0.4, which nothing can end.
-  std::set<std::string> unstamped_ids_;
 };
 
 }  // namespace casbook::client

@@ -68,8 +68,7 @@ class RemoteBackend final : public Backend {
     if (auto made = make_router(level); !made) return made;
     if (auto opened = attempts_->router().open(); !opened) return opened;
     update_known_book();
-    const BookFacts& facts = *attempts_->router().facts();
-    return check_level_offered(level, facts.best_level, facts.is_replicated);
+    return check_level_offered(level, attempts_->router().facts()->best_level);
   }
 
   Result<std::unique_ptr<Backend>> reopen(const ClientOptions& options) const override {

@@ -107,7 +107,7 @@ class CommandWriter {
     into_ = write_lock_command("CASBOOK.LOCK", of.name, request_.holder, of.ttl);
     if (of.permits != 1) add("PERMITS", std::to_string(of.permits));
     // A wait then ends with a turn, and never with a grant. So the TTL counts from the request.
-    into_.newer_words = {"TICKET", std::to_string(request_.arrival)};
+    add("TICKET", std::to_string(request_.arrival));
     into_.wait = std::min(find_wait_left(), kLeaseTtlMax);
     return {};
   }

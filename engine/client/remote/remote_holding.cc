@@ -20,7 +20,7 @@ GatewayRequest write_lock_command(const char* verb, const std::string& name, con
 GatewayRequest RemoteHolding::write_renewal() const {
   GatewayRequest request = write_lock_command("CASBOOK.RENEW", fence().lease, holder(), ttl_);
   const std::string epoch = fence().epoch == 0 ? "" : std::to_string(fence().epoch) + ":";
-  request.newer_words = {"TOKEN", epoch + std::to_string(fence().token.value)};
+  request.words.insert(request.words.end(), {"TOKEN", epoch + std::to_string(fence().token.value)});
   return request;
 }
 

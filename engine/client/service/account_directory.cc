@@ -92,14 +92,10 @@ void AccountDirectory::read_postings(const ReplyPart& details, const PaymentView
   const ReplyPart available = details["available"];
   for (const PostingView& posting : view.postings) {
     const uint32_t i = into.posting_count++;
-    // A gateway of release 0.3 names the transit account in place of the counterparty.
-    const bool is_transit_named =
-        into.counterparty.group != 0 && posting.account.starts_with(book::kTransitPrefix);
-    const std::string& id = is_transit_named ? view.counterparty : posting.account;
-    into.postings[i] = {add_account(details, id, posting.ledger, posting.scale), posting.side,
-                        posting.amount};
+    into.postings[i] = {add_account(details, posting.account, posting.ledger, posting.scale),
+                        posting.side, posting.amount};
     details.expect(posting.amount >= 0);
-    if (is_transit_named || (details.has("remote") && details["remote"].at(i).flag()))
+    if (details.has("remote") && details["remote"].at(i).flag())
       book::name_remote_account(into, i, entry(into.postings[i].account).id.value.text());
     else if (available.at(i).is_nil())
       hide_balance(into.postings[i].account);

@@ -17,7 +17,9 @@ GatewayClient::GatewayClient(GatewayUrl url, std::chrono::milliseconds timeout, 
 
 Result<void> GatewayClient::open() {
   auto opened = router().open();
-  return opened || opened.error().code != Code::io_error ? opened : give_up(opened.error(), false);
+  const bool has_timed_out = !opened && opened.error().code == Code::io_error &&
+                             opened.error().reason != base::Reason::retry_useless;
+  return has_timed_out ? give_up(opened.error(), false) : opened;
 }
 
 // Progress: each round ends a request or uses up time. The first repeat is always made, because it

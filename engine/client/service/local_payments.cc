@@ -3,11 +3,11 @@
 
 #include "api/attempts.h"
 #include "api/forward/session_forwarding.h"
+#include "book/file_block.h"
 #include "client/local/local_transfer.h"
 #include "client/service/final_attempts.h"
 #include "client/service/local_service.h"
 #include "log/log_reader.h"
-#include "service/message_lock.h"
 #include "service/requests/refusal_codes.h"
 
 namespace casbook::client {
@@ -47,7 +47,7 @@ class LocalService::View final : public service::BookView, public AccountSource 
   }
   // All rows of a file have the same guard, which the book checks in each commit.
   Result<service::FoundGuard> find_guard(const service::NamedGuard& guard) override {
-    if (guard.lease != service::kMessageLease) return service::BookView::find_guard(guard);
+    if (guard.lease != book::kMessageLease) return service::BookView::find_guard(guard);
     std::optional<Lease>& last = service_.last_guard_;
     if (last && last->token == guard.token) return service::FoundGuard{*last, true};
     auto found = service::BookView::find_guard(guard);
@@ -66,7 +66,7 @@ Result<void> LocalService::change(const AnyRequest& request,
   const ClusterStatus cluster = book_.activity().cluster;
   if (before) {
     how.unchanged_since = before->balance.position;
-  } else if (find_changed_account(request) && cluster.forwards && !cluster.leads) {
+  } else if (find_changed_account(request) && cluster.clustered && !cluster.leads) {
     const auto confirmed = book_.confirm_read(how.timeout);
     if (!confirmed) return confirmed.error();
     how.unchanged_since = *confirmed;
@@ -82,7 +82,8 @@ Result<void> LocalService::send_stamped(service::RequestStep requests, bool is_l
   const std::vector<service::NamedRequest> given(requests.begin(), requests.end());
   const int64_t deadline_ns = api::deadline_after(level_.timeout);
   const auto core = BookAccess::core_of(book_);
-  for (Position stamp = core->forwards() ? log::last_position(core->store) : Position{};;) {
+  for (Position stamp = core->store.is_replicated() ? log::last_position(core->store) : Position{};
+       ;) {
     const auto scope = api::stamp_session(session(), {stamp});
     auto sent = send(requests, is_list, until, receipts);
     if (sent || sent.error().reason != base::Reason::stale_stamp) return sent;
@@ -96,8 +97,7 @@ Result<void> LocalService::send(service::RequestStep requests, bool is_list, Unt
                                 std::span<Receipt> receipts) {
   View view(*this);
   const TransferSteps steps{requests, is_list};
-  if (auto resolved = steps.resolve_terms(view); !resolved)
-    return explain_unwritable(resolved.error());
+  if (auto resolved = steps.resolve_terms(view); !resolved) return resolved.error();
   const auto paid = steps.commit(session(), until, receipts);
   if (paid) return steps.complete(book_, receipts);
   const service::NamedRequest& refused = steps.find_refused(paid.error());
@@ -135,10 +135,10 @@ Result<bool> LocalService::end_attempts(const PaymentId& id,
 service::PipelineRules LocalService::begin_pipelines() {
   constexpr size_t kPrefetchedStepsMax = 8;
   const ClusterStatus cluster = book_.activity().cluster;
-  const bool is_forwarding = cluster.forwards && !cluster.leads;
+  const bool is_forwarding = cluster.clustered && !cluster.leads;
   confirming_level_ = level_.level_in(book_);
   // The leader sends without a timeout, so that a change of leader ends the pipeline.
-  if (cluster.forwards)
+  if (cluster.clustered)
     sending_level_ =
         is_forwarding ? Until{Level::durable, level_.timeout} : Until{Level::memory, {}};
   durable_before_ = book_.durable_position();
@@ -217,8 +217,7 @@ void LocalService::submit_pipeline(std::span<const service::RequestStep> steps,
     View view(*this);
     const TransferSteps transfer{steps[i], steps[i].size() > 1};
     if (const auto resolved = transfer.resolve_names(view); !resolved) {
-      if (i == 0)
-        return answers.push_back(finish_step(steps[0], explain_unwritable(resolved.error())));
+      if (i == 0) return answers.push_back(finish_step(steps[0], resolved.error()));
       steps = steps.first(i);
       break;
     }

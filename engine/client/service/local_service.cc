@@ -59,7 +59,7 @@ Result<std::shared_ptr<LocalService>> LocalService::open(const std::string& name
   auto writer = service::open_writer(name, directory, level.timeout);
   if (!writer) return writer.error();
   // A forwarded call waits for this host's daemon to restart.
-  if (!level.is_deferred && !BookAccess::core_of(writer->book)->forwards())
+  if (!level.is_deferred && !BookAccess::core_of(writer->book)->store.is_replicated())
     if (auto given = service::check_level(name, directory, level.level_in(writer->book)); !given)
       return given.error();
   std::shared_ptr<LocalService> client(
@@ -298,10 +298,6 @@ Result<std::vector<HistoryLine>> LocalService::read_history(Account account, Pos
 }
 
 Result<void> LocalService::check_answered() const { return failure_; }
-
-Error LocalService::explain_unwritable(const Error& error) const {
-  return service::asked_to_write(book_, error);
-}
 
 Session& LocalService::session() {
   CASBOOK_ASSERT(session_.has_value());

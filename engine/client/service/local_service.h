@@ -48,7 +48,6 @@ class LocalService final : public service::LedgerService {
   Result<void> await_reads() override;
   uint64_t book_number() const override;
   Result<void> check_answered() const override;
-  Error explain_unwritable(const Error& error) const override;
   Result<std::vector<Receipt>> submit(service::RequestStep requests, bool is_list) override;
   Result<bool> end_attempts(const PaymentId& id, const std::optional<AccountId>& payer) override;
   service::PipelineRules begin_pipelines() override;

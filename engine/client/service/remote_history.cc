@@ -169,14 +169,9 @@ Result<service::PaymentReport> RemoteService::report_payment(const api::PaymentS
                  !book::is_booked_elsewhere(payment, debit) && !directory_.is_transit(payer),
                  payment.time_ms};
   };
-  // Gateways of release 0.3 do not know ACCOUNT, so it is sent only if it makes a difference.
-  auto found = ask_owning_group(request, Code::payment_missing, read, claim_of);
-  const auto payer = is_sharded() ? find_payer(id) : std::nullopt;
-  if (payer && (found ? claim_of(*found).payer_slot().value_or(slot_of(*payer)) != slot_of(*payer)
-                      : found.error().code == Code::bad_argument)) {
+  if (const auto payer = is_sharded() ? find_payer(id) : std::nullopt)
     request.words.insert(request.words.end(), {"ACCOUNT", payer->value.text()});
-    found = ask_owning_group(request, Code::payment_missing, read, claim_of);
-  }
+  const auto found = ask_owning_group(request, Code::payment_missing, read, claim_of);
   return found ? Result(found->report) : found.error();
 }
 

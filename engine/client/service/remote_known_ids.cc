@@ -18,6 +18,10 @@ service::KnownId read_known_id(const ReplyPart& reply) {
           .is_in_window = reply["in_window"].flag()};
 }
 
+Error no_sharded_record() {
+  return base::error_for(base::Reason::no_file_record, "a sharded book");
+}
+
 class RemoteKnownIds final : public service::KnownIds {
  public:
   explicit RemoteKnownIds(RemoteService& book) : book_(book) {}
@@ -79,7 +83,6 @@ class RemoteKnownIds final : public service::KnownIds {
   }
 
   Result<service::FileTags> list_files() override {
-    if (!book_.has_file_commands()) return service::FileTags{{service::kAnyFile, 0}};
     const auto reply = book_.client().call({.words = {"CASBOOK.FILETAGS"}, .is_search = true});
     return read_reply(reply, [](ReplyPart pairs) {
       service::FileTags tags;
@@ -121,8 +124,7 @@ class RemoteKnownIds final : public service::KnownIds {
       const auto next = read_reply(reply, [&](ReplyPart page) {
         for (const ReplyPart& part : page["payments"].items())
           payments.push_back(book_.directory().read_payment_details(part));
-        // A gateway of release 0.3 does not report gaps.
-        if (page.has("gap_lsn") && page["gap_lsn"].number() > gap.last_lsn)
+        if (page["gap_lsn"].number() > gap.last_lsn)
           gap = {page["gap_lsn"].number(), page["gap_in_archive"].flag()};
         return read_next_position(page, cursor);
       });
@@ -153,10 +155,7 @@ std::unique_ptr<service::KnownIds> RemoteService::open_known_ids() {
 
 Result<std::vector<book::FileBlock>> RemoteService::read_file_blocks(book::FileBlockKey first,
                                                                      size_t count_max) {
-  if (!has_file_commands() || is_sharded())
-    return base::error_of(Code::format_older,
-                          "a record of payment files needs a gateway of release 0.4 or later, "
-                          "and a book that is not sharded");
+  if (is_sharded()) return no_sharded_record();
   if (!reads_all())
     return base::error_of(Code::no_permission,
                           "the record of payment files needs the permission read for everything");
@@ -181,7 +180,7 @@ Result<std::vector<book::FileBlock>> RemoteService::read_file_blocks(book::FileB
 }
 
 Result<void> RemoteService::write_file_blocks(book::FileBlockKey first, std::string_view bytes) {
-  if (!has_file_commands() || is_sharded()) return Code::format_older;
+  if (is_sharded()) return no_sharded_record();
   // Under a quota, the next request waits until this many commits are paid off.
   constexpr size_t kCommitsInRequest = 32;
   const size_t count = std::min(kCommitsInRequest * book::kFileBlocksInCommit,

@@ -172,8 +172,6 @@ void RemoteService::add_looked_up_facts(Error& error, const service::NamedReques
 
 // A list of one request is the same as that request.
 Result<std::vector<Receipt>> RemoteService::submit(service::RequestStep requests, bool is_list) {
-  if (level_.is_quorum && !facts_.is_replicated)
-    return base::error_of(Code::level_unavailable, "the level quorum needs a cluster");
   View view(*this);
   for (service::NamedRequest& request : requests)
     if (auto resolved = service::resolve_postings(request, view); !resolved)

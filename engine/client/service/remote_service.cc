@@ -215,9 +215,8 @@ Result<service::AccountReading> RemoteService::recall_account(Account account) {
 }
 
 Result<uint64_t> RemoteService::find_hold_content(const PaymentId& id) {
-  return read_reply(
-      client_.call({{"CASBOOK.HOLDINFO", id.value.text(), "HERE"}}),
-      [](ReplyPart hold) { return hold.has("content") ? hold["content"].number() : 0; });
+  return read_reply(client_.call({{"CASBOOK.HOLDINFO", id.value.text(), "HERE"}}),
+                    [](ReplyPart hold) { return hold["content"].number(); });
 }
 
 Payment RemoteService::with_book_handles(const Payment& payment) const {
@@ -383,19 +382,15 @@ Result<void> RemoteService::change(const AnyRequest& request,
   Result<service::AccountReading> read = Code::account_missing;
   if (account) read = before ? *before : read_account(checked_account(*account));
   if (!read && !service::is_missing_or_hidden(read.error())) return read.error();
-  const auto send = [&](bool is_conditional) {
-    const RequestPtr sent = make_request(request);
-    if (read) sent->command->scale = read->info.scale;
-    if (is_conditional) sent->unchanged_since = read->balance.position;
-    if (is_conditional) sent->group = client_.router().identify_group(slot_of(read->info.id));
-    const auto reply = client_.run(sent);
-    return reply ? Result<void>() : reply.error();
-  };
-  if (read)
-    if (auto changed = send(true); changed || changed.error().code != Code::bad_argument)
-      return changed;
-  // The user may not read the account, or the gateway is of release 0.3 and lacks the condition.
-  return send(false);
+  const RequestPtr sent = make_request(request);
+  // A user who may not read the account sends the change without a condition.
+  if (read) {
+    sent->command->scale = read->info.scale;
+    sent->unchanged_since = read->balance.position;
+    sent->group = client_.router().identify_group(slot_of(read->info.id));
+  }
+  const auto reply = client_.run(sent);
+  return reply ? Result<void>() : reply.error();
 }
 
 }  // namespace casbook::client

@@ -67,7 +67,6 @@ class RemoteService final : public service::LedgerService {
   bool is_sharded() const override { return facts_.is_sharded; }
   std::string best_level() const { return level_name(facts_.best_level); }
   bool reads_all() const { return facts_.reads_all; }
-  bool has_file_commands() const { return facts_.has_file_commands; }
   // Makes lookups fail while a group is down, because its history may show that a row was paid.
   void require_all_groups() { needs_all_groups_ = true; }
   // Returns whether the gateways have begun to serve another book, as after a restore.

@@ -1,5 +1,6 @@
 #include "client/wire/book_identity.h"
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/limits.h"
 #include "support/amount_text.h"
@@ -7,13 +8,10 @@
 namespace casbook::client {
 
 BookFacts BookFacts::read(const ReplyPart& reply) {
-  const bool is_sharded = reply["sharded"].flag();
-  BookFacts facts{reply["book"].number(),
-                  reply["level"].named(level_name, Level::memory, Level::durable),
-                  is_sharded,
-                  is_sharded || !reply.has("cluster") || reply["cluster"].flag(),
-                  reply["reads_all"].flag(),
-                  reply.has("file_format"),
+  const bool is_durable = reply["level"].text() == level_name(Level::durable);
+  reply.expect(is_durable || reply["level"].text() == level_name(Level::memory));
+  BookFacts facts{reply["book"].number(), is_durable ? Level::durable : Level::memory,
+                  reply["sharded"].flag(), reply["reads_all"].flag(),
                   static_cast<size_t>(reply["max_request"].integer(1024, 1 << 30))};
   const auto words = reply["ledgers"].items(2 * size_t{UINT16_MAX});
   for (size_t i = 0; i + 1 < words.size(); i += 2)
@@ -23,13 +21,13 @@ BookFacts BookFacts::read(const ReplyPart& reply) {
 }
 
 bool BookIdentity::is_own(const Login& login) const {
-  return !book_ || login.book == book_ || (!login.lineage.empty() && login.lineage.back() == book_);
+  return !book_ || login.book == book_ || login.log.lineage.back() == book_;
 }
 
 bool BookIdentity::is_excluded(const Login& login) const {
+  CASBOOK_ASSERT(!known_incarnations_.empty());
   return known_incarnations_.contains(*login.book) ||
-         (knows_lineage_ && !login.lineage.empty() &&
-          !known_incarnations_.contains(login.lineage[0]));
+         !known_incarnations_.contains(login.log.lineage.front());
 }
 
 bool BookIdentity::is_replaced_by(const Login& login, std::span<const GatewayPtr> gateways,
@@ -37,10 +35,8 @@ bool BookIdentity::is_replaced_by(const Login& login, std::span<const GatewayPtr
   // The present book may only be waiting for a restart or an election.
   constexpr int64_t kOutageNsMin = 10'000 * base::kNsPerMs;
   if (is_excluded(login)) return false;
-  // Release 0.4 does not show whether two books are related.
-  const bool is_successor = !login.lineage.empty() && login.served_since_ns > worked_ns_ &&
-                            (knows_lineage_ || std::ranges::count(login.lineage, book_) != 0) &&
-                            !base::mutated(base::Mutant::client_restore_unanimous);
+  const bool is_successor =
+      login.served_since_ns > worked_ns_ && !base::mutated(base::Mutant::client_restore_unanimous);
   const int64_t now_ns = base::monotonic_ns();
   return std::ranges::all_of(gateways, [&](const GatewayPtr& gateway) {
     if (gateway->failed_ns < std::max(outage_ns, now_ns - kOutageNsMin)) return false;
@@ -52,7 +48,6 @@ void BookIdentity::adopt(uint64_t book, std::span<const uint64_t> lineage) {
   book_ = book;
   known_incarnations_.insert(book);
   known_incarnations_.insert(lineage.begin(), lineage.end());
-  knows_lineage_ |= !lineage.empty();
 }
 
 }  // namespace casbook::client

@@ -15,9 +15,7 @@ struct BookFacts {
   uint64_t book = 0;
   Level best_level = Level::memory;
   bool is_sharded = false;
-  bool is_replicated = false;
   bool reads_all = false;
-  bool has_file_commands = false;
   size_t request_bytes_max = 0;
   std::vector<std::pair<std::string, uint32_t>> scales{};  // by the name of the ledger
 };
@@ -37,7 +35,8 @@ class BookIdentity {
   // that the client knows, and none has served it since `outage_ns`.
   bool is_replaced_by(const Login& login, std::span<const GatewayPtr> gateways,
                       int64_t outage_ns) const;
-  // Returns whether another book is an unrelated or an earlier one.
+  // Returns whether another book is an unrelated or an earlier one. Precondition: adopt() has had
+  // a lineage.
   bool is_excluded(const Login& login) const;
   // Notes that the present book has worked after that time of the boot clock.
   void note_working(int64_t since_ns) { worked_ns_ = std::max(worked_ns_, since_ns); }
@@ -49,7 +48,6 @@ class BookIdentity {
  private:
   std::optional<uint64_t> book_;
   int64_t worked_ns_ = INT64_MIN;
-  bool knows_lineage_ = false;
   std::set<uint64_t> known_incarnations_;
   DurableMarks marks_;
 };

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/duration.h"
 #include "base/error.h"
+#include "client/wire/protocol_number.h"
 #include "client/wire/reply_reader.h"
 #include "support/redis_url.h"
 #include "support/words.h"
@@ -23,17 +24,30 @@ constexpr size_t kSentRequestsMax = 4096;
 constexpr size_t kSentSearchesMax = 256;
 constexpr size_t kAbandonedBacklogMax = 16;
 
-LogOutline read_outline(const ReplyPart& identity, const std::vector<uint64_t>& lineage) {
-  identity.expect(!lineage.empty());
-  LogOutline file{.lineage = lineage,
-                  .last = identity["position"].position(),
+LogOutline read_outline(const ReplyPart& identity) {
+  LogOutline file{.last = identity["position"].position(),
                   .durable = identity["durable"].position(),
                   .opener = identity["opener"].number(),
                   .is_replicated = identity["cluster"].flag(),
                   .leads = identity["leads"].flag()};
   for (const ReplyPart& start : identity["terms"].items())
     file.term_starts.push_back(start.position());
+  for (const ReplyPart& one : identity["lineage"].items()) file.lineage.push_back(one.number());
+  identity.expect(!file.lineage.empty());
   return file;
+}
+
+// Whatever keeps a gateway from its book, another may do, or this one later. Only a refusal of the
+// protocol number is final. A gateway without a number takes it for an unknown option.
+Error explain_refused_identity(const Error& refusal) {
+  if (refusal.code != Code::bad_argument)
+    return base::error_of(Code::io_error, base::cause_of(refusal));
+  return {.code = Code::io_error,
+          .detail =
+              refusal.reason == base::Reason::other_protocol
+                  ? refusal.detail
+                  : std::string("the gateway is older than this program. ") + kProtocolUpgradeStep,
+          .reason = base::Reason::retry_useless};
 }
 
 }  // namespace
@@ -59,7 +73,9 @@ GatewayConnection::GatewayConnection(arena::OsFile socket, GatewayPtr gateway,
   if (!url.user.empty() || !url.password.empty())
     send_own({"AUTH", url.user.empty() ? "default" : url.user, url.password});
   send_own({"CASBOOK.LEVEL", options_.level, "TIMEOUT", std::to_string(options_.timeout.count())});
-  options_.pins ? send_own({"CASBOOK.IDENTITY", "PIN"}) : send_own({"CASBOOK.IDENTITY"});
+  std::vector<std::string> identity{"CASBOOK.IDENTITY", std::to_string(kProtocolNumber)};
+  if (options_.pins) identity.emplace_back("PIN");
+  send_own(std::move(identity));
   send_own({"CASBOOK.BOOK", "LEVEL", options_.reads_ledgers ? "best" : "memory"});
 }
 
@@ -70,7 +86,7 @@ void GatewayConnection::send_own(std::vector<std::string> words) {
 }
 
 bool GatewayConnection::has_room(const GatewayRequest& request) const {
-  if (!request.is_tagged || is_of_older_release()) return in_order_.size() < kSentRequestsMax;
+  if (!request.is_tagged) return in_order_.size() < kSentRequestsMax;
   return tagged_.size() - waiting_count_ <
          (request.is_search ? kSentSearchesMax : kSentRequestsMax);
 }
@@ -85,11 +101,9 @@ void GatewayConnection::send(GatewayCall&& exchange, const std::string& level) {
     words.push_back(std::to_string(number));
   };
   if (request.is_search) add("TIMEOUT", request.search_timeout.count());
-  if (!is_of_older_release())
-    words.insert(words.end(), request.newer_words.begin(), request.newer_words.end());
-  if (request.is_stamped && !is_of_older_release()) add("STAMP", stamp_.value);
+  if (request.is_stamped) add("STAMP", stamp_.value);
   exchange.sent_ns = base::boot_clock_ns();
-  if (request.is_tagged && !is_of_older_release()) {
+  if (request.is_tagged) {
     if (!is_busy() && request.wait.count() == 0) silent_since_ns_ = base::monotonic_ns();
     if (request.wait.count() != 0) add("WAIT", request.wait.count());
     waiting_count_ += request.wait.count() != 0;
@@ -140,22 +154,18 @@ Result<void> GatewayConnection::take_own_reply(const std::string& command, RespV
     return {};
   }
   if (reply.type == RespValue::Type::error) {
-    Error error =
+    const Error error =
         parse_gateway_error(command == "AUTH" ? describe_auth_error(reply.text) : reply.text).error;
-    // Whatever keeps this gateway from its book, another may do, or this one later.
-    if (command != "CASBOOK.IDENTITY") return error;
-    return base::error_of(Code::io_error, base::cause_of(error));
+    return command == "CASBOOK.IDENTITY" ? explain_refused_identity(error) : error;
   }
   if (command != "CASBOOK.IDENTITY") return {};
   const auto book = read_reply(reply, [this](ReplyPart identity) {
     const uint64_t window_ms = std::min<uint64_t>(identity["window_ms"].number(), INT64_MAX);
     login_.window = std::chrono::milliseconds(window_ms);
-    if (!identity.has("lineage")) return identity["book"].number();
     stamp_ = std::max(identity["position"].position(), Position{1});
     login_.served_since_ns =
         base::boot_clock_ns() - identity["served_ms"].integer(0, int64_t{1} << 42) * base::kNsPerMs;
-    for (const ReplyPart& one : identity["lineage"].items()) login_.lineage.push_back(one.number());
-    if (identity.has("durable")) login_.log = read_outline(identity, login_.lineage);
+    login_.log = read_outline(identity);
     return identity["book"].number();
   });
   if (!book) return book.error();
@@ -164,19 +174,18 @@ Result<void> GatewayConnection::take_own_reply(const std::string& command, RespV
 }
 
 Result<void> GatewayConnection::check_marks() {
-  if (!options_.marks || !login_.log) return {};
-  const DurableMarks::Finding finding = earlier_marks_.judge(*login_.log);
-  if (finding == DurableMarks::Finding::lost) options_.marks->condemn(*login_.log);
+  if (!options_.marks) return {};
+  const DurableMarks::Finding finding = earlier_marks_.judge(login_.log);
+  if (finding == DurableMarks::Finding::lost) options_.marks->condemn(login_.log);
   if (finding != DurableMarks::Finding::kept) return describe_finding(finding, Code::io_error);
-  options_.marks->note(*login_.log);
+  options_.marks->note(login_.log);
   return {};
 }
 
 // In a sharded deployment, a replayed receipt or a token may have the position of another group.
 void GatewayConnection::note_durable(const GatewayRequest& request, const RespValue& reply) const {
-  if (!options_.marks || !login_.log || login_.log->durable.value == 0 || !request.is_stamped)
-    return;
-  const bool is_sharded = login_.book != login_.lineage.back();
+  if (!options_.marks || login_.log.durable.value == 0 || !request.is_stamped) return;
+  const bool is_sharded = login_.book != login_.log.lineage.back();
   bool is_sound = true;
   const ReplyPart whole(reply, is_sound);
   Position position;
@@ -186,7 +195,7 @@ void GatewayConnection::note_durable(const GatewayRequest& request, const RespVa
     const ReplyPart receipt = whole.at(0).is_list() ? whole.at(0) : whole;
     if (!is_sharded || !receipt["replayed"].flag()) position = receipt["position"].position();
   }
-  if (position.term() != 0) options_.marks->note(*login_.log, position);
+  if (position.term() != 0) options_.marks->note(login_.log, position);
 }
 
 Result<void> GatewayConnection::take_reply(RespValue& reply, Replies& replies) {

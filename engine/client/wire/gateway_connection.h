@@ -17,7 +17,7 @@ namespace casbook::client {
 struct LoginOptions {
   std::chrono::milliseconds timeout;  // in which the gateway has to answer each request
   std::string level;                  // a word of CASBOOK.LEVEL
-  bool pins = false;                  // A restore then ends it. Release 0.3 refuses that.
+  bool pins = false;                  // A restore then ends it.
   bool reads_ledgers = false;         // The login then waits until the ledgers are durable.
   DurableMarks* marks = nullptr;      // If set, it gets the positions of durable receipts.
   bool are_payments_durable = false;
@@ -26,10 +26,9 @@ struct LoginOptions {
 
 struct Login {
   std::optional<uint64_t> book;
-  std::vector<uint64_t> lineage;  // The incarnations, oldest first. Release 0.4 names none.
-  int64_t served_since_ns = 0;    // by the boot clock
+  int64_t served_since_ns = 0;  // by the boot clock
   std::chrono::milliseconds window{};
-  std::optional<LogOutline> log;   // An older gateway does not show it.
+  LogOutline log;
   std::optional<RespValue> facts;  // The reply to CASBOOK.BOOK, which ends the login.
 };
 
@@ -46,7 +45,6 @@ class GatewayConnection {
   const Login& login() const { return login_; }
   // Judges the login by the marks as they were before it, since they rise while it is under way.
   Result<void> check_marks();
-  bool is_of_older_release() const { return login_.lineage.empty(); }
   // Returns whether it expects a reply, other than to a request that waits.
   bool is_busy() const { return !in_order_.empty() || tagged_.size() > waiting_count_; }
   bool has_room(const GatewayRequest& request) const;

@@ -159,7 +159,7 @@ Error GatewayRouter::refuse_other_book(const Connection& connection) {
       login.facts->type != RespValue::Type::error || is_redirect(login.facts->text);
   if (is_working && groups_[0] == seeds_ && !find_ready(*seeds_, {}) &&
       identity_.is_replaced_by(login, addresses_.list(seeds_->names), outage_ns_)) {
-    identity_.adopt(*login.book, login.lineage);
+    identity_.adopt(*login.book, login.log.lineage);
     facts_.reset();  // In the restored book, a ledger can have another scale.
     seeds_->number = ++last_group_number_;
     seeds_->preferred = connection.gateway()->name;
@@ -185,7 +185,7 @@ Result<void> GatewayRouter::finish_login(Connection& connection) {
     for (Queue& written : connection.group->queues)
       fail_queued(written, base::error_of(Code::io_error, "the book has become sharded"));
   if (!facts_) facts_ = *facts;
-  identity_.adopt(*login.book, login.lineage);
+  identity_.adopt(*login.book, login.log.lineage);
   connection.state = State::ready;
   connection.gateway()->failed_ns = 0;
   connection.group->preferred = connection.gateway()->name;

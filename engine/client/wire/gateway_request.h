@@ -24,8 +24,6 @@ struct GatewayRequest {
   bool is_optional = false;  // See GatewayClient.
   Lane lane = Lane::payments;
   std::chrono::milliseconds search_timeout = std::chrono::minutes(2);
-  // These four have no effect with a gateway of release 0.4.
-  std::vector<std::string> newer_words{};  // follow the words
   bool is_stamped = false;
   bool is_tagged = false;  // Its reply may come out of order.
   std::chrono::milliseconds wait{};
@@ -41,8 +39,7 @@ struct GatewayReply {
   Result<RespValue> value;
   Verdict verdict = Verdict::repeat;
   bool is_in_doubt = false;  // Despite its error, the attempt may have taken effect, or may yet.
-  bool is_of_older_release = false;
-  int64_t sent_ns = 0;  // by the boot clock
+  int64_t sent_ns = 0;       // by the boot clock
   GatewayPtr gateway{};
 };
 

@@ -111,9 +111,8 @@ void GatewayRouter::receive(Connection& connection) {
   Result<void> received = connection.receive(replies);
   has_reached_gateway_ |= static_cast<bool>(received);
   for (auto& [exchange, value] : replies) {
-    GatewayReply reply{
-        std::move(value), Verdict::answered,   false, connection.is_of_older_release(),
-        exchange.sent_ns, connection.gateway()};
+    GatewayReply reply{std::move(value), Verdict::answered, false, exchange.sent_ns,
+                       connection.gateway()};
     if (reply.value->type == RespValue::Type::error)
       judge_error(connection, exchange.request, reply);
     else if (exchange.request.is_change)
@@ -174,9 +173,9 @@ void GatewayRouter::close(Connection& connection, const Error& cause) {
   const Error error = base::error_of(
       Code::io_error, connection.gateway()->name.text() + ": " + base::cause_of(cause));
   for (GatewayCall& exchange : connection.take_unanswered())
-    ended_.emplace_back(std::move(exchange.done),
-                        GatewayReply{error, Verdict::repeat, exchange.request.is_change,
-                                     connection.is_of_older_release(), exchange.sent_ns});
+    ended_.emplace_back(
+        std::move(exchange.done),
+        GatewayReply{error, Verdict::repeat, exchange.request.is_change, exchange.sent_ns});
   connection.state = State::closed;
   due_ns_ = 0;
 }

@@ -25,6 +25,8 @@ void read_error_fields(std::string_view& line, GatewayError& into) {
     if (name == "position") error.position = parse_integer<uint64_t>(value).value_or(0);
     if (name == "payment") error.payment = parse_integer<uint32_t>(value);
     if (name == "posting") error.posting = parse_integer<uint32_t>(value);
+    if (name == "reason") error.reason = base::find_reason(value);
+    if (name == "amount") error.amount = parse_integer<int64_t>(value);
   }
   error.recorded = error.position != 0;
 }
@@ -42,8 +44,7 @@ GatewayError parse_redis_error(std::string_view kind, std::string_view line) {
                        text + " The password is taken from the URL, or else from REDISCLI_AUTH")};
   if (kind == "CROSSSLOT") return {base::bad_argument(text)};
   if (line.starts_with("ERR unknown command"))
-    return {base::error_of(Code::io_error,
-                           "the server is not a casbook gateway, or is from an earlier release")};
+    return {base::error_of(Code::io_error, "the server is not a casbook gateway of this release")};
   return {base::error_of(Code::io_error, text)};
 }
 
@@ -142,8 +143,7 @@ GatewayError parse_gateway_error(std::string_view line) {
   const std::string opening = std::string(code_text(parsed.error.code)) + " (";
   if (rest.starts_with(opening) && rest.ends_with(')'))
     rest = rest.substr(opening.size(), rest.size() - opening.size() - 1);
-  if (!code || rest != code_text(*code))
-    base::take_received_text(parsed.error, std::string(code ? rest : line));
+  if (!code || rest != code_text(*code)) parsed.error.detail = code ? rest : line;
   return parsed;
 }
 

@@ -35,16 +35,16 @@ std::optional<Result<HistoryReply>> exchange_on(const Core& core, KeptSockets::S
   if (!arena::send_all(file, message, until_ns) || !await_reply(file, until_ns) ||
       !arena::receive_all(file, std::as_writable_bytes(std::span(&head, 1)), until_ns))
     return std::nullopt;
-  if (head.body_bytes > kHistoryReplyBytesMax || head.code > UINT8_MAX)
+  if (head.body_bytes > kHistoryReplyBytesMax || head.code > UINT8_MAX || head.reason > UINT8_MAX)
     return base::error_of(Code::damaged, "the daemon's reply about the history is malformed");
   HistoryReply reply{std::vector<uint64_t>((head.body_bytes + 7) / 8), head.next, head.end};
   const auto body = std::as_writable_bytes(std::span(reply.records)).first(head.body_bytes);
   if (!arena::receive_all(file, body, until_ns)) return std::nullopt;
   core.history_sockets.keep(std::move(socket));
   if (head.code == 0) return reply;
-  Error error{.code = static_cast<Code>(head.code)};
-  base::take_received_text(error, {reinterpret_cast<const char*>(body.data()), body.size()});
-  return error;
+  return Error{.code = static_cast<Code>(head.code),
+               .detail = {reinterpret_cast<const char*>(body.data()), body.size()},
+               .reason = static_cast<base::Reason>(head.reason)};
 }
 
 // Errors: backpressure if the daemon is busy or did not reply.

@@ -1,7 +1,6 @@
 #include "base/error.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/assert.h"
 
@@ -9,35 +8,40 @@ namespace casbook::base {
 
 namespace {
 
-struct ReasonWords {
+struct ReasonTraits {
   Reason reason;
+  std::string_view name;  // It is part of the protocols between processes.
   Code code;
-  std::string_view words;  // They are part of the protocols between processes.
-  bool has_amount = false;
+  std::string_view message;  // It is only for people.
 };
 
-constexpr ReasonWords kReasonWords[] = {
-    {Reason::awaiting_growth, Code::backpressure, "the daemon has yet to enlarge the table of "},
-    {Reason::rest_of_payment, Code::refund_exceeded, " minor units are left", true},
-    {Reason::rest_of_hold, Code::hold_exceeded, " minor units are held", true},
-    {Reason::captured_of_hold, Code::hold_exceeded, " minor units are captured", true},
-    {Reason::other_user_data, Code::payment_conflict, "differs in: user data"},
-    {Reason::hidden_account, Code::account_missing, " in the ledgers of user "},
-    {Reason::entry_absent, Code::past_missing, "this host has no intact entry "},
-    {Reason::fetching_history, Code::past_missing, "This host is still fetching its history"},
-    {Reason::unknown_command, Code::bad_argument, "command: expected one of "},
-    {Reason::other_leader, Code::not_leader, " leads"},
-    {Reason::no_leader, Code::not_leader, "no leader is known"},
-    {Reason::stale_stamp, Code::wait_cancelled, " is the stamp for the next attempt", true},
-    {Reason::step_too_large, Code::bad_argument, "leases: expected at most 16 names in one step"}};
+#define CASBOOK_REASON(name, code, message) \
+  ReasonTraits { Reason::name, #name, Code::code, message }
+constexpr ReasonTraits kReasonTraits[] = {
+    CASBOOK_REASON(awaiting_growth, backpressure, "the daemon has yet to enlarge the table of "),
+    CASBOOK_REASON(rest_of_payment, refund_exceeded, " minor units are left"),
+    CASBOOK_REASON(rest_of_hold, hold_exceeded, " minor units are held"),
+    CASBOOK_REASON(captured_of_hold, hold_exceeded, " minor units are captured"),
+    CASBOOK_REASON(other_user_data, payment_conflict, "differs in: user data"),
+    CASBOOK_REASON(hidden_account, account_missing, " in the ledgers of user "),
+    CASBOOK_REASON(entry_absent, past_missing, "this host has no intact entry "),
+    CASBOOK_REASON(fetching_history, past_missing, "This host is still fetching its history"),
+    CASBOOK_REASON(unknown_command, bad_argument, "command: expected one of "),
+    CASBOOK_REASON(other_leader, not_leader, " leads"),
+    CASBOOK_REASON(no_leader, not_leader, "no leader is known"),
+    CASBOOK_REASON(stale_stamp, wait_cancelled, " is the stamp for the next attempt"),
+    CASBOOK_REASON(step_too_large, bad_argument, "leases: expected at most 16 names in one step"),
+    CASBOOK_REASON(no_file_record, bad_argument, " keeps no record of payment files"),
+    CASBOOK_REASON(other_protocol, bad_argument, " has another protocol than the gateway. ")};
+#undef CASBOOK_REASON
 
 }  // namespace
 
 Error error_for(Reason reason, std::string_view before, std::string_view after) {
-  const auto* const row = std::ranges::find(kReasonWords, reason, &ReasonWords::reason);
-  CASBOOK_ASSERT(row != std::end(kReasonWords));
+  const auto* const row = std::ranges::find(kReasonTraits, reason, &ReasonTraits::reason);
+  CASBOOK_ASSERT(row != std::end(kReasonTraits));
   return {.code = row->code,
-          .detail = std::string(before).append(row->words).append(after),
+          .detail = std::string(before).append(row->message).append(after),
           .reason = reason};
 }
 
@@ -47,16 +51,14 @@ Error error_for(Reason reason, int64_t amount) {
   return error;
 }
 
-void take_received_text(Error& error, std::string text) {
-  for (const ReasonWords& row : kReasonWords) {
-    const size_t at = row.code == error.code ? text.find(row.words) : text.npos;
-    if (at == text.npos) continue;
-    error.reason = row.reason;
-    int64_t amount = 0;
-    if (row.has_amount && std::from_chars(text.data(), &text[at], amount).ptr == &text[at])
-      error.amount = amount;
-  }
-  error.detail = std::move(text);
+std::string_view reason_name(Reason reason) {
+  const auto* const row = std::ranges::find(kReasonTraits, reason, &ReasonTraits::reason);
+  return row != std::end(kReasonTraits) ? row->name : "";
+}
+
+Reason find_reason(std::string_view name) {
+  const auto* const row = std::ranges::find(kReasonTraits, name, &ReasonTraits::name);
+  return row != std::end(kReasonTraits) ? row->reason : Reason::none;
 }
 
 }  // namespace casbook::base

@@ -28,6 +28,8 @@ enum class Reason : uint8_t {
   verbatim,  // The detail is a whole message, which must be passed on unchanged.
   stale_stamp,    // Error::amount is a new stamp.
   retry_useless,  // The client has found that the same request would end in the same way.
+  no_file_record,  // The book cannot keep the record of payment files.
+  other_protocol,  // The gateway and its client have different protocol numbers.
 };
 
 // What an error proves about the earlier attempts of the same request.
@@ -38,12 +40,13 @@ enum class Proof {
 };
 Proof proof_of(Code code);
 
-// Returns an error with the reason's code, and with its fixed words between the two texts.
+// Returns an error with the reason's code, and with its message between the two texts.
 Error error_for(Reason reason, std::string_view before = {}, std::string_view after = {});
 Error error_for(Reason reason, int64_t amount);
-// Gives a received error its detail and its facts. The released protocols have no field for a
-// reason or an amount, so this function finds them by the words of error_for().
-void take_received_text(Error& error, std::string text);
+// Returns the reason's name in a text protocol. It is empty if the reason stays in its process.
+std::string_view reason_name(Reason reason);
+// Returns Reason::none for an unknown name.
+Reason find_reason(std::string_view name);
 // Returns the message without the code's name, as a part of another message.
 std::string cause_of(const Error& error);
 

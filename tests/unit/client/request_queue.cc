@@ -119,8 +119,7 @@ TEST_F(ClientQueue, StaysUnresolvedIfTheBookCannotEndAttempts) {
   for (const bool is_in_doubt : {false, true}) {
     if (const RequestPtr request = start(sale()); is_in_doubt) request->add_doubt(0);
     answer(Code::account_missing);
-    EXPECT_EQ(answer(Code::format_newer)->outcome.value().resolution,
-              is_in_doubt ? Resolution::unresolved : declined);
+    EXPECT_EQ(answer(Code::no_permission)->outcome.value().resolution, Resolution::unresolved);
   }
 }
 
@@ -155,18 +154,6 @@ TEST_F(ClientQueue, StopsResendingAfterHalfTheWindow) {
   request.add_doubt(base::boot_clock_ns());
   EXPECT_TRUE(check_window(request.in_doubt_since_ns, 122min));
   EXPECT_FALSE(check_window(request.in_doubt_since_ns, 120min));
-}
-
-TEST_F(ClientQueue, LetsOnlyTheFirstWaiterPollAnOlderGateway) {
-  const AcquireLease claim{.name = "job", .wait = 1h};
-  std::vector<RequestPtr> line{start(claim)};
-  line[0]->polls_lease = true;
-  answer(Code::lease_held);
-  while (line.size() < 3) line.push_back(start(claim));
-  EXPECT_EQ(answer(Code::lease_held), line[0]);
-  EXPECT_EQ(answer(done_), line[0]);
-  queue_.cancel(*line[1]->tag, now_ns_);
-  EXPECT_EQ(answer(done_), line[2]);
 }
 
 TEST_F(ClientQueue, GivesEachWaiterItsOwnPlaceInTheBook) {

@@ -59,7 +59,7 @@ class ClientThreads : public testing::Test {
 
 TEST_F(ClientThreads, RefusesALevelThatTheBookLacks) {
   EXPECT_EQ(code_of(open(Level::durable)), Code::level_unavailable);
-  EXPECT_EQ(code_of(open(Level::quorum)), Code::level_unavailable);
+  EXPECT_EQ(code_of(open(static_cast<Level>(1))), Code::bad_argument);
 }
 
 TEST_F(ClientThreads, PaysEachIdOnceUnderHundredsOfLeasesWithThreeSessions) {

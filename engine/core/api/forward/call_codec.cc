@@ -1,13 +1,11 @@
 #include "api/forward/call_codec.h"
 
-#include "base/older_ids.h"
-
 namespace casbook::api {
 
 namespace {
 
 // Beside the values of ExternalId::Kind: the text that has to be parsed again.
-constexpr uint64_t kSpelledId = 0x7f;
+constexpr uint64_t kLongId = 0x7f;
 constexpr size_t kBinaryIdBytes = 16;
 
 }  // namespace
@@ -18,12 +16,11 @@ void CallWriter::put_text(std::string_view text) {
   into_.insert(into_.end(), bytes.begin(), bytes.end());
 }
 
-// The words lack a long text, and the blanks by which an ID of release 0.1 is found.
+// The words lack a long text.
 void CallWriter::put(const ExternalId& id) {
-  if (!id.long_text().empty() || base::OlderIds::had_blanks(id)) {
-    put_number(kSpelledId);
-    return put_text(id.has_digest() ? std::string(id.long_text())
-                                    : base::OlderIds::sent(id).text());
+  if (!id.long_text().empty()) {
+    put_number(kLongId);
+    return put_text(id.long_text());
   }
   put(id.kind());
   const size_t bytes = std::min<size_t>(id.size(), sizeof id.words());
@@ -67,9 +64,9 @@ std::string_view CallReader::get_text() {
 
 // Bytes that are no ID become the empty ID, which every call refuses.
 void CallReader::get(ExternalId& id) {
-  const uint64_t kind = get_number(kSpelledId);
+  const uint64_t kind = get_number(kLongId);
   const std::string_view text = get_text();
-  if (kind == kSpelledId) {
+  if (kind == kLongId) {
     const auto parsed = ExternalId::parse(text);
     id = parsed ? *parsed : ExternalId{};
     return;

@@ -1,5 +1,5 @@
 // The bytes of forwarded calls and their answers. They are part of the wire between hosts, so a
-// release may add kinds of calls, but changes no field of an existing one.
+// change needs a new wire version.
 //
 // Integers are varints, signed ones in zigzag form. A list or text is its length and its items. An
 // optional value is a flag and the value. A reader takes any bytes and reads nothing outside them.
@@ -47,7 +47,7 @@ void fields(auto& io, MaybeConst<Revoked> auto& of) { io(of.asked, of.taken, of.
 void fields(auto& io, MaybeConst<LeaseStatus> auto& of) { io(of.state, of.lease, of.remaining); }
 void fields(auto& io, MaybeConst<Error> auto& of) {
   io(of.code, of.replayed, of.position, of.time_ms, of.detail, of.recorded);
-  io(of.posting, of.account, of.payment);
+  io(of.posting, of.account, of.payment, of.reason, of.amount);
 }
 void fields(auto& io, MaybeConst<Receipt> auto& of) {
   io(of.position, of.time_ms, of.replayed, of.balances_known);
@@ -208,7 +208,6 @@ class CallReader {
     if (get_number(1) == 0) {
       Error error{};
       get(error);
-      base::take_received_text(error, std::move(error.detail));
       result = std::move(error);
     } else if constexpr (std::is_void_v<T>) {
       result = {};

@@ -91,7 +91,9 @@ Result<void> give_repair(CatchUpChannel& channel, const RepairSource& source,
     return channel.send(message);
   };
   const auto sent = answer_repair(source, request, send);
-  const std::string why = sent ? "" : base::cause_of(sent.error());
+  // The last frame is empty after a success. Otherwise it has the reason's byte and the message.
+  const std::string why =
+      sent ? "" : static_cast<char>(sent.error().reason) + base::cause_of(sent.error());
   return channel.send(std::as_bytes(std::span(why)), true);
 }
 
@@ -109,9 +111,9 @@ Result<void> fetch_repair(const transport::ClusterKeys& keys, const CatchUpQuest
     if (auto taken = sink(frame); !taken) return taken;
   }
   if (frame.empty()) return {};
-  Error error{.code = Code::past_missing};
-  base::take_received_text(error, {reinterpret_cast<const char*>(frame.data()), frame.size()});
-  return error;
+  return Error{.code = Code::past_missing,
+               .detail = {reinterpret_cast<const char*>(frame.data()) + 1, frame.size() - 1},
+               .reason = static_cast<base::Reason>(frame[0])};
 }
 
 }  // namespace casbook::daemon

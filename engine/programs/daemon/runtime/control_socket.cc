@@ -38,10 +38,12 @@ std::string line_of(const Json& object) {
 }
 
 Json refusal(const Error& error) {
-  return {{"ok", false},
-          {"code", code_name(error.code)},
-          {"number", static_cast<uint16_t>(error.code)},
-          {"detail", error.detail}};
+  Json line{{"ok", false},
+            {"code", code_name(error.code)},
+            {"number", static_cast<uint16_t>(error.code)},
+            {"detail", error.detail}};
+  if (const auto reason = base::reason_name(error.reason); !reason.empty()) line["reason"] = reason;
+  return line;
 }
 
 }  // namespace
@@ -119,7 +121,9 @@ Error error_of(const Json& answer) {
       number != answer.end() && number->is_number_unsigned())
     error.code = static_cast<Code>(number->get<uint16_t>());
   if (const auto detail = answer.find("detail"); detail != answer.end() && detail->is_string())
-    base::take_received_text(error, detail->get<std::string>());
+    error.detail = detail->get<std::string>();
+  if (const auto reason = answer.find("reason"); reason != answer.end() && reason->is_string())
+    error.reason = base::find_reason(reason->get<std::string>());
   return error;
 }
 

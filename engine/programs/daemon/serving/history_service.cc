@@ -47,7 +47,8 @@ bool send_history_reply(const arena::OsFile& socket, const Result<api::HistoryRe
   } else {
     // The library takes no_permission for a fault of the socket, and retries.
     const Code code = reply.error().code;
-    head.code = static_cast<uint64_t>(code == Code::no_permission ? Code::io_error : code);
+    head.code = static_cast<uint32_t>(code == Code::no_permission ? Code::io_error : code);
+    head.reason = static_cast<uint32_t>(reply.error().reason);
   }
   const size_t joined_bytes = std::min(body.size(), kJoinedBytesMax);
   std::vector<std::byte> first(sizeof head + joined_bytes);

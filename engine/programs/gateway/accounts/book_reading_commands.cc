@@ -1,6 +1,7 @@
 // CASBOOK.BOOK, .IDENTITY, .LEDGERS and .SETTINGS. They name no account, so each group of a sharded
 // deployment answers from its own book.
 #include "client/wire/durable_marks.h"
+#include "client/wire/protocol_number.h"
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/query.h"
 #include "service/requests/book_number.h"
@@ -35,8 +36,12 @@ Result<void> run_ledgers(Call& call) {
 uint64_t identify_book(Call& call) { return service::number_of_book(call.file->core()); }
 
 Result<void> run_identity(Call& call) {
-  const bool pins = call.words.size() > 1;
-  if (pins && (call.words.size() > 2 || !is_keyword(call.words[1], "pin")))
+  // This comes first, because the rest of the command may differ between protocols.
+  if (call.words.size() < 2 || parse_integer<uint32_t>(call.words[1]) != client::kProtocolNumber)
+    return base::error_for(base::Reason::other_protocol, "this program",
+                           client::kProtocolUpgradeStep);
+  const bool pins = call.words.size() > 2;
+  if (pins && (call.words.size() > 3 || !is_keyword(call.words[2], "pin")))
     return bad_word("option", "only PIN", call.words.back());
   call.wait_policy.level = Level::memory;
   if (auto entered = call.enter_to_read(Position{}); !entered) return entered;
@@ -61,7 +66,7 @@ Result<void> run_identity(Call& call) {
 Result<void> run_book(Call& call) {
   Query query{call};
   if (auto begun = begin_reading_here(query, 1, level_options_and(), {}); !begun) return begun;
-  Reply& reply = call.reply.map(8);
+  Reply& reply = call.reply.map(6);
   reply.text("book").text(std::to_string(identify_book(call)));
   reply.text("level").text(level_name(call.file->best_level()));
   reply.text("sharded").integer(slots_of(call.service).has_value());
@@ -69,8 +74,7 @@ Result<void> run_book(Call& call) {
   reply.text("max_request").integer(static_cast<int64_t>(call.service.config.request.bytes));
   reply.text("ledgers");
   write_ledgers(call, {Right::read, Right::pay, Right::manage});
-  reply.text("cluster").integer(call.file->is_replicated());
-  return answered(reply.text("file_format").integer(1));
+  return {};
 }
 
 void write_setting_details(Reply& reply, std::span<const Setting> settings) {

@@ -234,10 +234,8 @@ Result<void> end_lock_attempts(const LockClaim& claim, int64_t count) {
   if (slots_of(call.service)) call.slot = slot_of(claim.key);
   if (auto entered = call.enter_to_change(Effect::pays); !entered) return entered;
   const PaymentId id = book::floor_id_of_lease(call.client.lease_of(claim.key));
-  // A leader of release 0.4 has no floors, and ignores stamps.
   const auto write = [count](Reply& reply, const Result<book::EndedAttempts>& ended) {
-    const bool is_done = ended || ended.error().code == Code::format_newer;
-    return is_done ? answered(reply.integer(count)) : ended.error();
+    return ended ? answered(reply.integer(count)) : ended.error();
   };
   if (!call.is_forwarded)
     return write(call.reply, api::end_attempts(call.file->session(), id, call.slot));

@@ -36,6 +36,7 @@ Error redact(Error refusal, const User& user) {
                            code == Code::amount_overflow || code == Code::payment_conflict;
   if (!quotes_book || user.has_everywhere(Right::read)) return refusal;
   refusal.detail.clear();
+  refusal.reason = {};
   refusal.amount.reset();
   return refusal;
 }

@@ -105,6 +105,9 @@ std::string error_line(const Error& error) {
   if (error.replayed) line.append(" replayed=1");
   if (error.payment) line.append(" payment=").append(std::to_string(*error.payment));
   if (error.posting) line.append(" posting=").append(std::to_string(*error.posting));
+  if (const auto reason = base::reason_name(error.reason); !reason.empty())
+    line.append(" reason=").append(reason);
+  if (error.amount) line.append(" amount=").append(std::to_string(*error.amount));
   return line.append(" - ").append(base::cause_of(error));
 }
 

@@ -136,7 +136,7 @@ void ForwardedBatch::read_answers() {
 }
 
 // The transfers that end together count as one wait.
-void ForwardedBatch::complete_kept(AttemptListener& listener, Level level) {
+void ForwardedBatch::complete_kept(AttemptListener& listener) {
   std::vector<TaggedReceipt> receipts;
   receipts.reserve(kept_deadline_ns_ == kNever ? 0 : members_.size());
   for (size_t i = 0; i < members_.size(); ++i) {
@@ -148,7 +148,7 @@ void ForwardedBatch::complete_kept(AttemptListener& listener, Level level) {
       return_kept(member, listener);
   }
   if (receipts.empty()) return;
-  api::record_wait(*file_->core, level, opened_ns_);
+  api::record_wait(*file_->core, opened_ns_);
   listener.complete(receipts);
 }
 

@@ -53,7 +53,7 @@ class ForwardedBatch {
 
   // These three follow each other when the call is done. Only the second touches kept members.
   void read_answers();
-  void complete_kept(AttemptListener& listener, Level level);
+  void complete_kept(AttemptListener& listener);
   // Returns the requests, each with the result of its attempt.
   std::vector<RequestPtr> finish_requests();
 

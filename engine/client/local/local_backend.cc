@@ -91,7 +91,7 @@ Ended DirectCommitter::commit(Backend::Submission& sent) {
   taken.reset();
   if (!sent.tag && api::wait_unmeasured(core, commitment.awaited, level_,
                                         std::min(kDirectWaitMax, sent.timeout))) {
-    api::record_wait(core, level_, began_ns);
+    api::record_wait(core, began_ns);
     return Resolved<AnyAnswer>{std::move(answer), Resolution::paid};
   }
   sent.begun = commitment.make_request(sent.request, std::move(*answer), file);
@@ -303,7 +303,7 @@ void LocalBackend::note_ended(Requests requests) {
   for (const RequestPtr& request : requests)
     if (file && !is_read(request->asked) && !is_one_of<AcquireLock>(request->asked) &&
         request->wait_until_ns == request->began_ns)
-      api::record_wait(*file->core, level_, request->began_ns);
+      api::record_wait(*file->core, request->began_ns);
 }
 
 void LocalBackend::close() {

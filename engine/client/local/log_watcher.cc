@@ -92,7 +92,7 @@ void LogWatcher::complete_ring(GuardedRing& guarded) {
   const int64_t began_ns = ring.oldest().began_ns;
   ring.take_reached(find_durable_lsn(*file), receipts_);
   if (!receipts_.empty()) {
-    api::record_wait(*file->core, level_, began_ns);
+    api::record_wait(*file->core, began_ns);
     listener_->complete(receipts_);
     receipts_.clear();
   }

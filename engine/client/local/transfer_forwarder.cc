@@ -166,7 +166,7 @@ void TransferForwarder::finish(Batches::iterator batch) {
   batch->read_answers();
   Batches done;
   Lock lock(mutex_);
-  batch->complete_kept(*listener_, level_);
+  batch->complete_kept(*listener_);
   done.splice(done.end(), sent_, batch);
   resolved_count_ -= batch->count_resolved();
   has_room_.notify_all();

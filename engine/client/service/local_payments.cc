@@ -184,8 +184,8 @@ void LocalService::forward_together(std::span<const service::RequestStep> steps,
     if (step.size() > 1 || !book::is_plain(step[0].terms)) break;
     payments.push_back(step[0].payment);
   }
+  if (payments.size() < 2) return;
   SessionAccess::Impl& impl = SessionAccess::impl_of(session());
-  if (payments.size() < 2 || !impl.caller().does_leader_keep_order()) return;
   const api::CallPtr call = impl.caller().submit(
       api::PayCall{{payments}, true},
       {.deadline_ns = api::deadline_after(level_.timeout), .stamp = book_.position()});

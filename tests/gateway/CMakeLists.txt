@@ -18,7 +18,7 @@ set_tests_properties(gateway.install-clients PROPERTIES LABELS gateway FIXTURES_
 set(modules scripts tests/support/python engine/bindings/python)
 list(TRANSFORM modules PREPEND ${PROJECT_SOURCE_DIR}/)
 list(JOIN modules : modules)
-foreach(file access attempts batches card_payments clients counters declines examples exports failover follower_locks forwarding group_admission group_chaos group_clients group_guards group_history group_ids group_links group_operations group_retries group_sales group_upgrade groups holding_quotas keys lease_list ledger levels limits lock_turns locks ordinary_values other_ledger outages overload owned_locks patterns paying_users payments protocol quotas reads remote_apply remote_commands scripts sleepers subscriptions threads tokens waking_libraries)
+foreach(file access attempts batches card_payments clients counters declines examples exports failover follower_locks forwarding group_admission group_chaos group_clients group_guards group_history group_ids group_links group_operations group_protocol group_retries group_sales groups holding_quotas keys lease_list ledger levels limits lock_turns locks ordinary_values other_ledger outages overload owned_locks patterns paying_users payments protocol quotas reads remote_apply remote_commands scripts sleepers subscriptions threads tokens waking_libraries)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file}.py)
   file(STRINGS ${file}.py classes REGEX "^class [A-Za-z]+\\([A-Za-z]*Case\\)")
   list(TRANSFORM classes REPLACE "^class ([A-Za-z]+).*" "\\1")

@@ -89,7 +89,7 @@ Result<Receipt> submit(Gateway& gateway, const Request& request) {
                             : std::optional<sharding::Original>();
   if (!original) return original.error();
   if (*original) order.original = &**original;
-  const auto outcome = gateway.pinned.pay(order, [](uint32_t, auto) { return Result<void>(); });
+  const auto outcome = gateway.pinned.pay(order, [](uint32_t) { return Result<void>(); });
   if (!outcome) return outcome.error();
   return outcome->receipt ? Result(*outcome->receipt) : Code::outcome_unknown;
 }

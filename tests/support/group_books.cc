@@ -71,8 +71,7 @@ Result<Receipt> GroupBooks::send(const PaymentId& id, std::string_view from, std
 }
 
 Result<Receipt> GroupBooks::send(Group& group, const sharding::Order& order) {
-  const auto outcome =
-      group.pinned_session->pay(order, [](uint32_t, auto) { return Result<void>(); });
+  const auto outcome = group.pinned_session->pay(order, [](uint32_t) { return Result<void>(); });
   if (!outcome) return outcome.error();
   return outcome->receipt ? Result(*outcome->receipt) : Code::outcome_unknown;
 }

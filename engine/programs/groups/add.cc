@@ -42,19 +42,6 @@ Result<void> check_book(const CommandContext& context, uint32_t group,
                             " already has a different book. Choose an unused group number");
 }
 
-void warn_of_differences(uint32_t group, const sharding::GroupSettings& terms, uint32_t other_group,
-                         const sharding::GroupSettings& other) {
-  const std::string pair =
-      "groups " + std::to_string(group) + " and " + std::to_string(other_group);
-  if (!terms.is_known() || !other.is_known())
-    cli::print_error("warning: the settings of " + pair +
-                     " were not compared, because a gateway runs release 0.2");
-  else if (terms.is_replicated != other.is_replicated)
-    cli::print_error("warning: only one of " + pair +
-                     " is replicated. The other keeps its accounts on a single host and does not "
-                     "offer the level quorum");
-}
-
 // Compares a joining book with each group that answers. At least one group must answer.
 Result<void> check_against_groups(CommandContext& context, uint32_t group,
                                   const sharding::Description& book) {
@@ -81,7 +68,10 @@ Result<void> check_against_groups(CommandContext& context, uint32_t group,
           std::to_string(number) + ". Choose an unused group number");
     if (auto same = sharding::check_same_settings(number, other->terms, group, book.terms); !same)
       return same;
-    warn_of_differences(number, other->terms, group, book.terms);
+    if (other->terms.is_replicated != book.terms.is_replicated)
+      cli::print_error("warning: only one of groups " + std::to_string(number) + " and " +
+                       std::to_string(group) +
+                       " is replicated. The other keeps its accounts on a single host");
   }
   if (failure && !has_compared) return *failure;
   return {};

@@ -12,7 +12,7 @@ namespace {
 // Prints what a reconciliation books, and what it cannot book.
 using Kind = sharding::Repair::Kind;
 
-// Under release 0.3, the other group has recorded only its own posting.
+// The other group has a half record, with only its own posting.
 const char* explain_unbooked(const sharding::Credit& credit) {
   if (credit.refunded) return "it is a refund";
   if (credit.payer_debit < credit.amount) return "it had several payers";
@@ -31,7 +31,7 @@ cli::Json describe_repair(const sharding::Repair& repair) {
   }
   const sharding::Credit& credit = repair.booking.credit;
   line.update({{"payment", credit.id.text()},
-               {"payer", credit.payer.value_or(ExternalId{}).text()},
+               {"payer", credit.payer.text()},
                {"payee", credit.payee.text()},
                {"amount", format_amount(credit.amount, std::min(credit.scale, kScaleMax))},
                {"ledger", credit.ledger},

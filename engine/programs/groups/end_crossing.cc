@@ -18,26 +18,21 @@ struct StuckPayment {
 struct WantedPayment {
   PaymentId id;
   std::optional<uint32_t> payer_slot{};
-  uint32_t payer_group = 0;
 
-  // A group of release 0.3 does not report the content, but has only one payment with each ID.
-  bool matches(uint32_t group, const sharding::CrossingLine& open) const {
-    if (open.payment != id.value) return false;
-    if (!payer_slot) return true;
-    return open.content == 0 ? group == payer_group
-                             : book::slot_in_content(open.content) == *payer_slot;
+  bool matches(const sharding::CrossingLine& open) const {
+    return open.payment == id.value &&
+           (!payer_slot || book::slot_in_content(open.content) == *payer_slot);
   }
 };
 
-Result<WantedPayment> read_wanted(CommandContext& context) {
+Result<WantedPayment> read_wanted(const CommandContext& context) {
   if (context.operands.size() != 1) return base::bad_argument("expected the ID of one payment");
   const auto id = PaymentId::parse(context.operands[0]);
   if (!id) return id.error();
   if (!context.payer) return WantedPayment{*id};
   const auto payer = AccountId::parse(*context.payer);
   if (!payer) return bad_word("--payer", "the ID of an account", *context.payer);
-  const uint32_t slot = slot_of(*payer);
-  return WantedPayment{*id, slot, merge_owners(describe_reachable(context)).at(slot)};
+  return WantedPayment{*id, slot_of(*payer)};
 }
 
 // Errors: payment_missing if all groups answer and none has it; bad_argument if several match.
@@ -52,7 +47,7 @@ Result<StuckPayment> find_stuck(CommandContext& context, const WantedPayment& wa
     if (!report && !found) found = report.error();
     if (!report) continue;
     for (const sharding::CrossingLine& open : report->open) {
-      if (!wanted.matches(group, open)) continue;
+      if (!wanted.matches(open)) continue;
       if (found)
         return base::bad_argument("several payers have an unfinished payment " + name +
                                   ". Name the first debited account with --payer");
@@ -124,7 +119,6 @@ Result<cli::ExitCode> end_payment(CommandContext& context) {
     if (!stuck) return stuck.error();
     // A further round must not take another payer's payment if this one has ended by itself.
     wanted->payer_slot = book::slot_in_content(stuck->open.content);
-    wanted->payer_group = stuck->group;
     const auto source = context.link.ask(context.layout.cluster, stuck->group, sharding::Describe{},
                                          kAnswerTimeout);
     if (!source) return source.error();

@@ -7,9 +7,8 @@ namespace casbook::groups {
 namespace {
 
 bool has_room_figures(const sharding::SlotWeights& weights) {
-  return weights.room.is_known && weights.holds.size() == kSlotCount &&
-         weights.former_accounts.size() == kSlotCount && weights.accounts.size() == kSlotCount &&
-         weights.payments.size() == kSlotCount;
+  return weights.holds.size() == kSlotCount && weights.former_accounts.size() == kSlotCount &&
+         weights.accounts.size() == kSlotCount && weights.payments.size() == kSlotCount;
 }
 
 // What would arrive in one group.

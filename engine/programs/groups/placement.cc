@@ -76,7 +76,7 @@ void describe_crossings(CommandContext& context, uint32_t group, cli::Json& row)
   if (!report) return;
   row["crossings_open"] = report->open.size();
   const auto oldest = std::ranges::min_element(report->open, {}, &sharding::CrossingLine::since_ms);
-  if (oldest == report->open.end() || oldest->since_ms == 0) return;
+  if (oldest == report->open.end()) return;
   const int64_t seconds = std::max<int64_t>(base::wall_clock_ms() - oldest->since_ms, 0) / 1000;
   row["oldest_crossing_seconds"] = seconds;
   if (seconds < kPatienceSeconds) return;

@@ -56,10 +56,6 @@ Result<sharding::DeploymentAudit> audit_when_independent(CommandContext& context
 
 // The heir must keep the history as safely as any group does.
 Result<uint32_t> choose_heir(const CommandContext& context, const Books& books, uint32_t group) {
-  for (const auto& [other, book] : books)
-    if (auto known = sharding::check_group_knows(other, book.terms.format, sharding::kInheritance);
-        !known)
-      return known.error();
   const auto histories =
       sharding::ask_all(context.link, context.layout, sharding::DescribeHistory{}, kAnswerTimeout);
   if (!histories) return histories.error();

@@ -85,7 +85,7 @@ PaymentTerms Credit::terms() const {
 
 std::vector<CreditLine> Credit::list_lines() const {
   if (!lines.empty()) return lines;
-  return {{payer.value_or(ExternalId{}), ledger, scale, Side::debit, amount, false},
+  return {{payer, ledger, scale, Side::debit, amount, false},
           {payee, ledger, scale, Side::credit, amount, true}};
 }
 
@@ -114,16 +114,16 @@ Credit Credit::make_booking() const {
 }
 
 bool Credit::is_sound() const {
-  for (const auto* const other : {&payer, &refunded, &hold})
+  for (const auto* const other : {&refunded, &hold})
     if (*other && !is_id(**other)) return false;
-  if (!is_id(id) || !is_id(payee)) return false;
+  if (!is_id(id) || !is_id(payee) || !is_id(payer)) return false;
   if (amount < 0 || reference.size() > kReferenceBytesMax || reference.contains('\0') ||
-      book::defect_of_user(user) || (payer && payer->size() > kAccountIdBytesMax) ||
+      book::defect_of_user(user) || payer.size() > kAccountIdBytesMax ||
       payee.size() > kAccountIdBytesMax)
     return false;
   if (!is_whole()) return lines.empty() && !hold;
   const size_t count = lines.empty() ? 2 : lines.size();
-  if (!payer || (!lines.empty() && !are_lines_sound(lines)) ||
+  if ((!lines.empty() && !are_lines_sound(lines)) ||
       details.size() != count_detail_words(kind(), count))
     return false;
   if (kind() != PaymentKind::capture) return true;
@@ -137,9 +137,8 @@ size_t Credit::bound_size() const {
   constexpr size_t kWordBytes = 9;
   const auto bound_id = [](const ExternalId& one) { return size_t{16} + 2 * size_t{one.size()}; };
   size_t bytes = kNumberBytes + ledger.size() + reference.size() + user.size() + bound_id(id) +
-                 bound_id(payee) + kWordBytes * details.size();
-  for (const auto* const other : {&payer, &refunded, &hold})
-    bytes += *other ? bound_id(**other) : 1;
+                 bound_id(payee) + bound_id(payer) + kWordBytes * details.size();
+  for (const auto* const other : {&refunded, &hold}) bytes += *other ? bound_id(**other) : 1;
   for (const CreditLine& line : lines)
     bytes += kLineBytes + line.ledger.size() + bound_id(line.account);
   return bytes;

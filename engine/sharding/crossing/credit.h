@@ -1,6 +1,9 @@
 // A payment across groups by the IDs of its accounts. The source group sends it to the target
 // group, and both record all of it, so that either record can restore the other.
 //
+// A target that lacks one of the ledgers writes a half record, which has no details. Archives may
+// have half records of any payment, in either group.
+//
 // The details are stored and sent as words:
 //
 //   0     1 in the target's record, and otherwise 0
@@ -70,12 +73,12 @@ struct Credit {
   std::array<uint64_t, 2> user_data{};
   std::string reference;
   std::string user{};
-  // Release 0.2 sends none of these four. CrossingNote explains the numbers.
-  std::optional<ExternalId> payer{};
+  ExternalId payer{};
+  // CrossingNote explains these two.
   uint64_t content = 0;
   Amount payer_debit = 0;
   std::optional<ExternalId> refunded{};  // the payment that this one refunds
-  // Release 0.3 sends none of these four.
+  // A half record has none of these four.
   std::optional<ExternalId> hold{};  // that this payment captures
   bool keeps_hold = false;
   std::vector<CreditLine> lines{};  // empty for a debit of the payer, then a credit of the payee
@@ -91,7 +94,7 @@ struct Credit {
   bool is_more_than_credit() const;
   // Returns the payment without its postings.
   Payment make_head() const;
-  // Returns what release 0.3 would have sent.
+  // Returns what a half record has of it: the credit of the payee, and the first payer.
   Credit make_booking() const;
   // Checks a credit that has come in a message.
   bool is_sound() const;

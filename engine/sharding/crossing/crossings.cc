@@ -16,17 +16,6 @@ Result<void> Crossings::begin_attempt(const book::PeerIdentity& identity) {
   return book::SlotTable(store_).check_current(identity);
 }
 
-Result<Crossings::NoteForm> Crossings::admit_note() {
-  if (note_form_ == NoteForm::whole) return note_form_;
-  const Result<bool> has_names = book::admit_users(writer_, tables_);
-  if (!has_names) return has_names.error();
-  if (!*has_names) return NoteForm::none;
-  const auto whole = book::enable_feature(writer_, tables_, kWholeCrossings);
-  if (!whole && whole.error().code != Code::format_older) return whole.error();
-  note_form_ = whole ? NoteForm::whole : NoteForm::half;
-  return note_form_;
-}
-
 Result<Payment> Crossings::resolve(const Credit& credit, std::span<const CreditLine> lines,
                                    bool is_target) {
   CASBOOK_ASSERT(lines.size() <= kPaymentPostingsMax);
@@ -58,7 +47,7 @@ Result<Account> Crossings::resolve_account(const CreditLine& line, bool is_own) 
 
 book::CrossingNote Crossings::make_note(const Credit& credit, std::span<const CreditLine> lines,
                                         uint32_t peer, bool is_target) {
-  const ExternalId party = is_target ? credit.payer.value_or(ExternalId{}) : credit.payee;
+  const ExternalId party = is_target ? credit.payer : credit.payee;
   book::CrossingNote note{{{party}, peer}, credit.attempt, credit.content, credit.payer_debit};
   if (!credit.is_whole()) return note;
   note.details = credit.unpack_details().pack(credit.kind(), is_target);

@@ -16,7 +16,6 @@
 
 #include "book/accounts/accounts.h"
 #include "book/accounts/slot_check.h"
-#include "book/ids/long_ids.h"
 #include "book/pay/refunded_sums.h"
 #include "book/pay/running_balances.h"
 #include "crossing/order_cells.h"
@@ -25,8 +24,6 @@
 namespace casbook::sharding {
 
 enum DecisionWord : uint32_t { kDecided = 1, kDecidedAmount, kDecidedLedger };
-
-constexpr book::LaterFeature kWholeCrossings{"whole payments across groups", 10};
 
 struct Decision {
   // Code{}: credited. slot_moved: this attempt is void; ask `group`. Else a recorded refusal.
@@ -84,11 +81,7 @@ class Crossings {
   Result<void> settle(const book::PeerIdentity& source, uint64_t below);
 
  private:
-  enum class NoteForm { none, half, whole };  // that of release 0.2, of 0.3, or of today
-
   Result<void> begin_attempt(const book::PeerIdentity& identity);
-  // Returns the latest form that all hosts of this group can read.
-  Result<NoteForm> admit_note();
   // Returns the payment with the transit account in place of the other group's accounts.
   // Errors: account_missing; ledger_missing for a ledger in which only the other group books.
   Result<Payment> resolve(const Credit& credit, std::span<const CreditLine> lines, bool is_target);
@@ -107,18 +100,17 @@ class Crossings {
   Result<void> add_sums_cells(const Result<std::vector<book::SumsCell>>& cells);
 
   std::vector<uint64_t> pack_details(const book::HoldCell& hold, const CrossingOrder& order) const;
-  Result<std::optional<book::CrossingNote>> make_note(const book::HoldCell& hold,
-                                                      const CrossingOrder& order,
-                                                      const Decision& decision);
+  book::CrossingNote make_note(const book::HoldCell& hold, const CrossingOrder& order,
+                               const Decision& decision) const;
   Result<bool> try_finish(const book::HoldCell& hold, const Decision& decision);
   Result<bool> try_answer(const PaymentId& id, const book::IdAnswer& answer);
   Result<std::vector<book::HoldCell>> find_legs(const book::HoldCell& hold,
                                                 const CrossingOrder& order) const;
   Result<void> add_payment(const book::HoldCell& hold, const CrossingOrder& order,
-                           std::span<const book::HoldCell> legs, const book::CrossingNote* note);
+                           std::span<const book::HoldCell> legs, const book::CrossingNote& note);
   void add_captured_state(const book::HoldCell& hold, const HoldEffect& effect, HoldState state);
   Result<void> add_refusal(const book::HoldCell& hold, const CrossingOrder& order, Code code,
-                           const book::CrossingNote* note);
+                           const book::CrossingNote& note);
   Result<void> add_release(const book::HoldCell& hold, std::string_view user);
 
   static Error name_lost_payment(Error error, const Credit& credit);
@@ -128,8 +120,7 @@ class Crossings {
   HoldEffect add_restored_capture(const book::HoldCell& hold, const Payment& capture, Amount amount,
                                   bool keeps_hold);
 
-  Result<Decision> judge_credit(uint32_t source, const Credit& credit, DecisionPolicy policy,
-                                NoteForm form);
+  Result<Decision> judge_credit(uint32_t source, const Credit& credit, DecisionPolicy policy);
   Result<Decision> judge_slots(const Credit& credit, std::span<const CreditLine> lines) const;
   Code judge_shares(std::span<const RefundShare> shares, std::span<const book::SumsCell> after);
   Result<Decision> judge_balances(const Payment& payment);
@@ -145,7 +136,6 @@ class Crossings {
   book::RunningBalances balances_;
   book::SlotCheck slots_;
   TransitAccounts transits_;
-  NoteForm note_form_ = NoteForm::none;
   commit::WriteSet set_;
 };
 

@@ -163,11 +163,6 @@ const ExternalId* CrossingOrder::find_remote_account(uint32_t posting) const {
   return posting == remote ? &payee.value : nullptr;
 }
 
-bool CrossingOrder::is_more_than_credit() const {
-  return !further_remote.empty() || payment.postings()[remote].side == Side::debit ||
-         std::ranges::any_of(details.shares, &RefundShare::is_of_target);
-}
-
 CrossingOrder::Indexes CrossingOrder::list_debited() const {
   Indexes debited;
   for (uint32_t i = 0; i < payment.posting_count(); ++i)

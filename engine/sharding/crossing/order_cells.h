@@ -8,12 +8,12 @@
 //   6      user data, 2 words
 //   8      the reference followed by the user, filled up to whole words
 //   ..     the whole payee, if it has more than 40 bytes
-//   ..     the extension, unless the payment has one debit and then one credit, as in release 0.2:
+//   ..     the extension, unless the payment has one debit and then one credit:
 //            PaymentKind | keeps the hold << 8 | postings << 16 | remote posting << 24 | code << 32
 //            the content, the payment's ID, and the related ID with the original's LSN << 16
 //            for each posting, account << 32 | ledger << 1 | side, and the amount
 //            of a refund, for each posting the key and the place of its RefundShare, and then,
-//            unless release 0.3 wrote it: the original's attempt, the limit of each share of the
+//            unless the order ends there: the original's attempt, the limit of each share of the
 //            target, and for each further remote posting its index and its account
 #pragma once
 
@@ -41,8 +41,6 @@ struct CrossingOrder {
 
   // Returns null if this group books the posting.
   const ExternalId* find_remote_account(uint32_t posting) const;
-  // As Credit::is_more_than_credit().
-  bool is_more_than_credit() const;
   bool has_extension() const {
     return kind != PaymentKind::payment || payment.posting_count() != 2 || remote != 1;
   }

@@ -4,7 +4,6 @@
 
 #include "base/assert.h"
 #include "base/error.h"
-#include "book/ids/long_ids.h"
 #include "book/pay/attempt_floors.h"
 #include "book/pay/compound.h"
 #include "book/pay/foreign_ids.h"
@@ -19,7 +18,6 @@ struct OrderPayer::Attempt {
   const Order& order;
   std::span<const book::Guard> guards;
   uint64_t content = 0;
-  bool may_note_names = false;  // of the user and the counterparty
   uint32_t slot = book::slot_in_content(content);
   int64_t date_ms = base::wall_clock_ms();
 
@@ -61,39 +59,17 @@ Result<void> check_order(const Order& order) {
   return book::check_compound(book::Compound::of_one(payment, terms));
 }
 
-std::optional<book::LaterFeature> find_later_feature(const Order& order) {
-  if (book::has_zero_posting(order.payment)) return book::kZeroAmounts;
-  if (order.relation.kind != PaymentKind::payment || order.payment.posting_count() != 2)
-    return book::LaterFeature{"captures, refunds and several postings across groups"};
-  return order.payment.id().value.has_digest() ? std::optional(book::kLongIds) : std::nullopt;
-}
-
-// Release 0.3 refuses a whole batch of credits for one of these, so all of them would stay held.
-std::optional<book::LaterFeature> find_feature_to_cross(const Order& order, uint32_t remote) {
-  const auto postings = book::postings_of(order.payment);
-  if (postings[remote].amount == 0) return book::kZeroAmounts;
-  for (uint32_t i = 0; i < postings.size(); ++i)
-    if (order.accounts[i].value.has_digest() && (i == remote || postings[i].side == Side::debit))
-      return book::kLongAccountIds;
-  return std::nullopt;
-}
-
 }  // namespace
 
 Result<OrderOutcome> OrderPayer::pay(const Order& order, std::span<const book::Guard> guards,
                                      const AdmitCrossing& admit) {
   if (auto sound = check_order(order); !sound) return sound.error();
-  const Result<bool> may_note_names = book::admit_users(writer_, core_.tables);
-  if (!may_note_names) return may_note_names.error();
-  if (const auto feature = find_later_feature(order))
-    if (auto admitted = book::enable_feature(writer_, core_.tables, *feature); !admitted)
-      return admitted.error();
   balances_.clear();
   held_balances_.clear();
   const uint64_t content = order.content();
   // Progress: each further attempt follows another commit on a cell of this one.
   for (;;) {
-    Attempt now{order, guards, content, *may_note_names};
+    Attempt now{order, guards, content};
     const Tried tried = try_pay(now, admit);
     if (!tried) return tried.error();
     if (*tried) return **tried;
@@ -144,9 +120,7 @@ Result<bool> OrderPayer::check_id(Attempt& now, book::IdPlan& planned) {
   using Kind = book::IdPlan::Kind;
   const PaymentId& id = now.payment.id();
   ids_.make_key(id, now.key);
-  const book::IdScope scope = slots_.scope_of(now.slot);
-  planned = ids_.plan(writer_.executor(), now.key, now.date_ms, set_, scope);
-  older_.plan(id, now.key, now.date_ms, planned, scope);
+  planned = ids_.plan(writer_.executor(), now.key, now.date_ms, set_, slots_.scope_of(now.slot));
   // Its content has this book's handles, so the request is another payment than that one.
   if (planned.kind == Kind::found && planned.answer.position != 0 &&
       planned.answer.position <= slots_.head().placed)
@@ -196,9 +170,6 @@ Result<void> OrderPayer::resolve_accounts(Attempt& now, const Order& made) {
       return cannot_cross("more than one credit of a payment");
     if (now.payee.group != 0 && now.payee.group != group)
       return refund_separately("in three groups");
-    if (made.accounts[i].value.has_digest())
-      if (auto ok = book::enable_feature(writer_, core_.tables, book::kLongAccountIds); !ok)
-        return ok;
     // Now, while the payment can still be refused for want of room.
     const auto transit = transits_.open(posting.account.ledger);
     if (!transit) return transit.error();
@@ -208,7 +179,6 @@ Result<void> OrderPayer::resolve_accounts(Attempt& now, const Order& made) {
   }
   if (now.payee.group == 0 && !now.refund) return Code::slot_moving;
   now.payment = book::with_postings(made.payment, {postings.data(), made.payment.posting_count()});
-  if (!now.may_note_names) now.payment.user({});
   return now.payee.group == 0 ? Result<void>() : choose_payee(now);
 }
 
@@ -289,15 +259,14 @@ OrderPayer::Tried OrderPayer::commit_here(Attempt& now) {
   ids_.insert(set_, static_cast<uint8_t>(code), now.content, now.date_ms);
   set_.describe(is_refused ? commit::Kind::refusal : commit::Kind::payment, now.date_ms);
   book::CrossingNote note{now.payee, 0, now.content};
-  if (!now.further_remote.empty() &&
-      book::is_feature_enabled(core_.store, core_.tables, kWholeCrossings)) {
+  if (!now.further_remote.empty()) {
     note.remote_accounts[*now.remote] = &now.payee.account.value;
     for (const auto& [posting, account] : now.further_remote)
       note.remote_accounts[posting] = &account;
   }
   note_plainly(set_, now.payment, code,
                {.terms = now.terms,
-                .crossing = now.remote && now.may_note_names ? &note : nullptr,
+                .crossing = now.remote ? &note : nullptr,
                 .original_lsn = now.order.original_lsn()});
   if (is_refused) {
     balances_.add_refusal(set_, code);
@@ -332,20 +301,7 @@ OrderPayer::Tried OrderPayer::commit_crossing(Attempt& now, const AdmitCrossing&
                      now.order.original_lsn(),
                      now.order.original->records.front().attempt,
                      now.refund->shares};
-  auto feature = find_feature_to_cross(now.refund ? now.refund->made : now.order, *now.remote);
-  if (order.is_more_than_credit()) {
-    feature = kWholeCrossings;
-    if (auto admitted = book::enable_feature(writer_, core_.tables, *feature); !admitted)
-      return admitted.error();
-  }
-  if (auto admitted = admit(now.payee.group, feature); !admitted) return admitted.error();
-  // Release 0.2 reads only an order without an extension, which has its debit first.
-  if (!now.may_note_names && order.kind == PaymentKind::payment &&
-      order.payment.posting_count() == 2 && order.remote == 0) {
-    const Posting turned[] = {now.payment.postings()[1], now.payment.postings()[0]};
-    now.payment = order.payment = book::with_postings(now.payment, turned);
-    order.remote = 1;
-  }
+  if (auto admitted = admit(now.payee.group); !admitted) return admitted.error();
   ids_.insert(set_, book::kCrossing, now.content, now.date_ms);
   const bool is_capture = now.terms.kind == PaymentKind::capture;
   if (is_capture) {
@@ -409,7 +365,7 @@ Result<bool> OrderPayer::add_holds(const Attempt& now, const CrossingOrder& orde
 Result<void> OrderPayer::add_hold(const Attempt& now, const Payment& hold, uint32_t payee_group) {
   const HoldKey key = HoldKey::of_hold(hold.id());
   HoldCell home;
-  const bool is_scoped = payee_group != book::kFurtherLeg && slots_.has_scopes();
+  const bool is_scoped = payee_group != book::kFurtherLeg;
   const auto found = holds_.table().recall(
       key, home, holds_.table().in_slot(is_scoped ? book::PayerSlot(now.slot) : std::nullopt));
   if (!found) return found.error();

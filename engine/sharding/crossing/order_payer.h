@@ -9,7 +9,6 @@
 #pragma once
 
 #include "book/accounts/slot_check.h"
-#include "book/ids/long_ids.h"
 #include "book/pay/pay.h"
 #include "book/pay/running_balances.h"
 #include "crossing/order_cells.h"
@@ -25,9 +24,8 @@ struct OrderOutcome {
   uint32_t cells = 0;  // of the table of holds
 };
 
-// Returns why no further crossing to a group may begin now. The group must know the feature.
-using AdmitCrossing =
-    std::function<Result<void>(uint32_t group, std::optional<book::LaterFeature>)>;
+// Returns why no further crossing to a group may begin now.
+using AdmitCrossing = std::function<Result<void>(uint32_t group)>;
 
 class OrderPayer {
  public:
@@ -35,7 +33,6 @@ class OrderPayer {
       : core_(core),
         writer_(writer),
         ids_(core.store, core.tables),
-        older_(writer, core.tables),
         holds_(writer, core.tables, ids_.age()),
         balances_(writer, core.tables),
         held_balances_(writer, core.tables),
@@ -69,7 +66,6 @@ class OrderPayer {
   const api::Core& core_;
   log::LogWriter& writer_;
   book::PaymentIds ids_;
-  book::OlderPayments older_;
   book::Holds holds_;
   book::RunningBalances balances_, held_balances_;
   book::SlotCheck slots_;

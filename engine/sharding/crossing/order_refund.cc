@@ -11,7 +11,7 @@ using Line = RecordedPayment::Line;
 
 Error refund_in_parts() {
   return base::bad_argument(
-      "release 0.3 has recorded only a part of this payment across groups. Refund what each "
+      "only a part of this payment across groups is recorded. Refund what each "
       "account received separately, with postings that credit the first payer");
 }
 
@@ -164,8 +164,8 @@ Payment list_asked_postings(const Order& order, const Original& original) {
     const Posting& sent = order.payment.postings()[i];
     refund.add({whole.handle_of(order.accounts[i].value), sent.side, sent.amount});
   }
-  // Since release 0.3, the payee of a payment across groups can return an amount to the first
-  // payer, however many postings the payment has.
+  // The payee of a payment across groups can return an amount to the first payer, however many
+  // postings the payment has.
   const std::vector<Line>& found = original.records.front().lines;
   const Amount amount = order.relation.term;
   if (refund.posting_count() != 0 || amount == 0 || whole.lines.size() == 2 ||

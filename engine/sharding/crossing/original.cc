@@ -50,11 +50,11 @@ Result<RecordedPayment> describe_recorded(const PastPayment& payment) {
     if (!line.is_remote) continue;
     if (!payment.counterparty)
       return base::bad_argument(
-          "the record of this payment across groups does not name its payer, as under release "
-          "0.2. Return the money with an ordinary payment");
+          "the record of this payment across groups does not name its payer. Return the money "
+          "with an ordinary payment");
     recorded.is_part |= line.side == Side::credit && line.amount != 0;
     if (line.side == Side::credit || payment.booked_debit < 0) continue;
-    // Under release 0.3, the payee's group has recorded only its credit and the first payer.
+    // The half record of the payee's group has only its credit and the first payer.
     recorded.has_all_lines = false;
     recorded.is_part = payment.booked_debit != line.amount;
     recorded.lines.back().amount = std::min(line.amount, payment.booked_debit);

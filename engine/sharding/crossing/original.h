@@ -25,10 +25,9 @@ struct RecordedPayment {
   std::vector<Line> lines;
   book::Refunded refunded{};  // in that group, by line
   bool is_part = false;       // the payment has credited accounts that this record has not booked
-  // Release 0.3 sends none of these four.
-  uint32_t peer = 0;  // the group that has the other record
+  uint32_t peer = 0;          // the group that has the other record
   uint64_t attempt = 0;
-  bool has_all_lines = false;
+  bool has_all_lines = false;  // It is not the payee's half record.
   bool has_scoped_id = false;  // see book::has_scoped_id()
 
   // Returns the index of the account's first line, or the number of lines.

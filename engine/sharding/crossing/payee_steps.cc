@@ -3,7 +3,6 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/quote.h"
-#include "book/ids/long_ids.h"
 #include "crossing/crossings.h"
 #include "log/incarnations.h"
 #include "log/log_reader.h"
@@ -31,8 +30,6 @@ Result<Decision> Crossings::decide(const book::PeerIdentity& identity, const Cre
                                    DecisionPolicy policy) {
   const uint32_t source = identity.group;
   CASBOOK_ASSERT(source != 0 && source <= kGroupsMax);
-  const auto form = admit_note();
-  if (!form) return form.error();
   const book::SlotTable table(store_);
   // Progress: another round follows a commit on the payee, or on one of the two tables.
   for (;;) {
@@ -47,7 +44,7 @@ Result<Decision> Crossings::decide(const book::PeerIdentity& identity, const Cre
         holds_.table().find({{source, credit.attempt}, book::kDecisionState}, home);
     if (const uint64_t word = found.image.value[kDecided]; found.index != 0)
       return Decision{static_cast<Code>(word & 0xffff), static_cast<uint32_t>(word >> 16)};
-    auto decision = judge_credit(source, credit, policy, *form);
+    auto decision = judge_credit(source, credit, policy);
     if (!decision) return name_lost_payment(decision.error(), credit);
     if (policy == DecisionPolicy::credit && decision->code != Code{})
       return base::error_of(decision->code,
@@ -67,22 +64,20 @@ bool Crossings::has_decided(uint32_t source, uint64_t attempt) const {
 
 // Plans this group's postings, or what makes their refusal true at the commit.
 Result<Decision> Crossings::judge_credit(uint32_t source, const Credit& credit,
-                                         DecisionPolicy policy, NoteForm form) {
+                                         DecisionPolicy policy) {
   const int64_t date_ms = base::wall_clock_ms();
   set_.describe(commit::Kind::place_slots, date_ms);
   if (policy == DecisionPolicy::refuse) return Decision{Code::payee_missing};
   const std::vector<CreditLine> lines = credit.list_lines();
   if (auto placed = judge_slots(credit, lines); !placed || placed->code != Code{}) return placed;
-  auto payment = credit.is_whole() && form != NoteForm::whole ? Code::format_older
-                                                              : resolve(credit, lines, true);
+  const auto payment = resolve(credit, lines, true);
   if (!payment) {
     const Code code = payment.error().code;
     if (code == Code::account_missing && policy != DecisionPolicy::credit)
       return Decision{Code::payee_missing};
-    // The payee need not wait for an upgrade, or for a ledger that only the payer uses.
-    if ((code == Code::format_older || code == Code::ledger_missing) && credit.is_whole() &&
-        !credit.is_more_than_credit())
-      return judge_credit(source, credit.make_booking(), policy, form);
+    // The payee need not wait for a ledger that only the payer uses.
+    if (code == Code::ledger_missing && credit.is_whole() && !credit.is_more_than_credit())
+      return judge_credit(source, credit.make_booking(), policy);
     return payment.error();
   }
   const std::vector<RefundShare> shares = credit.unpack_details().shares;
@@ -105,11 +100,6 @@ Result<Decision> Crossings::judge_credit(uint32_t source, const Credit& credit,
   if (is_paid)
     if (auto added = add_sums_cells(sums); !added) return added.error();
   set_.describe(is_paid ? commit::Kind::payment : commit::Kind::refusal, date_ms);
-  if (form == NoteForm::none) payment->user({});
-  if (form == NoteForm::none || !credit.payer) {
-    note_plainly(set_, *payment, decision->code, {});
-    return decision;
-  }
   const PaymentTerms terms = credit.terms();
   const book::CrossingNote note = make_note(credit, lines, source, true);
   note_plainly(set_, *payment, decision->code, {.terms = terms, .crossing = &note});

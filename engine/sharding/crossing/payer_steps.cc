@@ -3,7 +3,6 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/quote.h"
-#include "book/ids/long_ids.h"
 #include "book/pay/pay.h"
 #include "book/pay/refunded_sums.h"
 #include "crossing/crossings.h"
@@ -17,10 +16,7 @@ uint64_t with_payee_group(uint64_t info, uint32_t group) {
   return (info & ~(uint64_t{0xff} << 24)) | group << 24;
 }
 
-// Earlier releases read a payment only as the capture of the hold that has its ID.
-PaymentTerms recorded_terms_of(const CrossingOrder& order, const book::CrossingNote* note) {
-  if (order.kind == PaymentKind::payment && (!note || note->details.empty()))
-    return {PaymentKind::capture, order.payment.id()};
+PaymentTerms recorded_terms_of(const CrossingOrder& order) {
   return {.kind = order.kind, .related = order.related, .keeps_hold = order.keeps_hold};
 }
 
@@ -83,24 +79,18 @@ std::vector<uint64_t> Crossings::pack_details(const book::HoldCell& hold,
 }
 
 // The note points into `order`.
-Result<std::optional<book::CrossingNote>> Crossings::make_note(const book::HoldCell& hold,
-                                                               const CrossingOrder& order,
-                                                               const Decision& decision) {
-  const auto form = admit_note();
-  if (!form) return form.error();
-  if (*form == NoteForm::none && !order.has_extension()) return std::optional<book::CrossingNote>();
+book::CrossingNote Crossings::make_note(const book::HoldCell& hold, const CrossingOrder& order,
+                                        const Decision& decision) const {
   const bool is_later = decision.later_attempt != 0;
   book::CrossingNote note{
       {order.payee, is_later ? decision.group : hold.payee_group()},
       is_later ? decision.later_attempt : hold.image.word_version[book::kHoldInfo],
       order.content,
       order.debit_of(order.find_payer())};
-  if (*form == NoteForm::whole) {
-    note.details = pack_details(hold, order);
-    for (uint32_t i = 0; i < order.payment.posting_count(); ++i)
-      note.remote_accounts[i] = order.find_remote_account(i);
-  }
-  return std::optional(std::move(note));
+  note.details = pack_details(hold, order);
+  for (uint32_t i = 0; i < order.payment.posting_count(); ++i)
+    note.remote_accounts[i] = order.find_remote_account(i);
+  return note;
 }
 
 Result<void> Crossings::finish(const book::PeerIdentity& target, const Credit& credit,
@@ -148,9 +138,7 @@ Result<bool> Crossings::try_finish(const book::HoldCell& hold, const Decision& d
   postings[order.remote].account = *transit;
   order.payment =
       book::with_postings(order.payment, {postings.data(), order.payment.posting_count()});
-  const auto made = make_note(hold, order, decision);
-  if (!made) return made.error();
-  const book::CrossingNote* const note = *made ? &**made : nullptr;
+  const book::CrossingNote note = make_note(hold, order, decision);
   const auto added = is_paid ? add_payment(hold, order, *legs, note)
                              : add_refusal(hold, order, decision.code, note);
   if (!added) return added.error();
@@ -190,7 +178,7 @@ Result<std::vector<book::HoldCell>> Crossings::find_legs(const book::HoldCell& h
 // there are further legs, whose voids then precede the payment.
 Result<void> Crossings::add_payment(const book::HoldCell& hold, const CrossingOrder& order,
                                     std::span<const book::HoldCell> legs,
-                                    const book::CrossingNote* note) {
+                                    const book::CrossingNote& note) {
   const Payment& payment = order.payment;
   const auto postings = book::postings_of(payment);
   const int64_t date_ms = base::wall_clock_ms();
@@ -211,12 +199,12 @@ Result<void> Crossings::add_payment(const book::HoldCell& hold, const CrossingOr
     note_plainly(set_, Payment(leg.id()).add(book::posting_of(back)), {},
                  {void_terms, back, 0, true});
   }
-  const PaymentTerms terms = recorded_terms_of(order, note);
+  const PaymentTerms terms = recorded_terms_of(order);
   note_plainly(set_, payment, {},
                {.terms = terms,
                 .hold = effect,
                 .is_in_list = is_list,
-                .crossing = note,
+                .crossing = &note,
                 .original_lsn = order.details.original_lsn});
   if (hold.is_being_captured()) {
     add_captured_state(hold, effect, book::hold_state_after(order.kind, order.keeps_hold, effect));
@@ -241,15 +229,15 @@ void Crossings::add_captured_state(const book::HoldCell& hold, const HoldEffect&
 }
 
 Result<void> Crossings::add_refusal(const book::HoldCell& hold, const CrossingOrder& order,
-                                    Code code, const book::CrossingNote* note) {
+                                    Code code, const book::CrossingNote& note) {
   if (!hold.is_being_captured()) {
     if (auto added = add_release(hold, order.payment.user()); !added) return added;
     return add_sums_cells(count_shares(order.payment, order.details.shares, false, -1));
   }
   set_.describe(commit::Kind::refusal, base::wall_clock_ms());
   add_captured_state(hold, {.captured = hold.captured()}, HoldState::open);
-  const PaymentTerms terms = recorded_terms_of(order, note);
-  note_plainly(set_, order.payment, code, {.terms = terms, .crossing = note});
+  const PaymentTerms terms = recorded_terms_of(order);
+  note_plainly(set_, order.payment, code, {.terms = terms, .crossing = &note});
   return {};
 }
 

@@ -9,9 +9,6 @@ namespace casbook::sharding {
 
 Result<void> Crossings::restore_debit(const book::PeerIdentity& target, const Credit& credit) {
   CASBOOK_ASSERT(credit.is_sound());
-  const book::LaterFeature feature =
-      credit.is_whole() ? kWholeCrossings : book::LaterFeature{"reconciliation"};
-  if (auto admitted = book::enable_feature(writer_, tables_, feature); !admitted) return admitted;
   book::PaymentIds::Key key;
   ids_.make_key({credit.id}, key);
   // Progress: another round follows a commit on the table of slots, the hold, or the ID's bucket.

@@ -142,7 +142,7 @@ std::string describe_exclusion(uint32_t group, const std::map<uint32_t, Descript
     return "not_admitted: the book of " + name_group(group) +
            " was restored or replaced. Use casbook groups admit to put a restored book into "
            "service";
-  if (groups.at(group).terms.is_known() && state.own < merge_admissions(groups)[group])
+  if (state.own < merge_admissions(groups)[group])
     return "not_admitted: the book of " + name_group(group) +
            " has been replaced by a restored one";
   return {};
@@ -166,10 +166,6 @@ AdmissionProblems find_admission_problems(const DeploymentAudit& audit,
     (audit.differences.contains(problem) ? problems.differences : problems.obstacles)
         .push_back(problem);
   for (const auto& [group, book] : audit.books) {
-    if (!book.terms.is_known())
-      problems.obstacles.push_back(
-          name_group(group) +
-          " runs release 0.2, which cannot refuse a replaced book. Upgrade its gateways first");
     if (candidates.contains(group)) continue;
     if (const std::string why = describe_exclusion(group, audit.books); !why.empty())
       problems.obstacles.push_back(why);

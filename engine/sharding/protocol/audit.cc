@@ -70,17 +70,13 @@ void check_owners(const Descriptions& groups, DeploymentAudit& audit) {
                                std::to_string(run.last) + " have no owner or more than one owner");
 }
 
-void sum_ledgers(const Transits& groups, bool has_all_settings, DeploymentAudit& audit) {
+void sum_ledgers(const Transits& groups, DeploymentAudit& audit) {
   std::set<std::tuple<uint32_t, uint32_t, uint64_t>> open;  // source, target, attempt
   for (const auto& [group, report] : groups) {
     for (const CrossingLine& line : report.open) open.emplace(group, line.peer, line.attempt);
     for (const TransitLine& line : report.transit) {
       LedgerSum& sum = audit.ledgers.try_emplace(line.ledger, LedgerSum{line.scale}).first->second;
       sum.transit[group] = line.balance;
-      // Only for groups of release 0.2: the scales of the others are compared with their settings.
-      if (sum.scale != line.scale && !has_all_settings)
-        audit.problems.push_back("ledger " + line.ledger +
-                                 " has different scales in different groups");
     }
   }
   audit.crossings_open = open.size();
@@ -149,8 +145,7 @@ Result<std::optional<DeploymentAudit>> Auditor::try_audit() {
   for (const auto& [group, of] : *before)
     for (const std::string& mismatch : list_mismatches_with_earlier(group, *before))
       add_difference(mismatch, audit);
-  const auto has_terms = [](const auto& group) { return group.second.terms.is_known(); };
-  sum_ledgers(**transits, std::ranges::all_of(*before, has_terms), audit);
+  sum_ledgers(**transits, audit);
   audit.books = *before;
   audit.transits = **transits;
   find_stranded_payments(audit);

@@ -82,7 +82,7 @@ struct BookingComparison {
 };
 
 // Reads at most `records_max` of each group's newest records, and none before a gap. It leaves out
-// the groups that have no journal or run an earlier release.
+// the groups that have no journal.
 Result<BookingComparison> compare_bookings(Link& link, uint64_t cluster,
                                            const DeploymentAudit& audit, uint64_t records_max,
                                            std::chrono::milliseconds timeout);

@@ -47,7 +47,7 @@ CrossingLine describe_open(const api::Core& core, const book::HoldTable& table,
           .payment = id.value,
           .hold = cell.id().value,
           .since_ms = cell.crossing_since_ms(),
-          .content = stored ? stored->order.content : 0,
+          .content = stored ? stored->order.content : cell.image.value[book::kHoldContent],
           .hold_content = cell.image.value[book::kHoldContent]};
 }
 

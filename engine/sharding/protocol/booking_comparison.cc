@@ -84,7 +84,7 @@ class BookingComparer {
   struct Print {
     uint32_t count = 0;
     uint64_t of_booking = 0;
-    uint64_t of_whole = 0;  // 0 if release 0.3 has recorded it
+    uint64_t of_whole = 0;  // 0 for a half record
   };
   struct Pair {
     std::string id;
@@ -96,7 +96,7 @@ class BookingComparer {
     if (!first_read_.contains(source) || !first_read_.contains(target) ||
         attempt > audit_.transits.at(source).position || open_.contains({source, attempt}))
       return false;
-    // Release 0.3 has repaired a redirected payment under its first attempt.
+    // Half records may have a repaired payment under two attempts, if it was redirected.
     if (pair.source.of_whole == 0 && pair.target.of_whole == 0) return false;
     if (pair.source.count == 0)
       return attempt >= first_read_.at(source) && !unnamed_.contains({source, pair.id});
@@ -123,7 +123,7 @@ class BookingComparer {
   std::set<std::pair<uint32_t, uint64_t>> open_;
   std::map<uint32_t, uint64_t> first_read_;  // positions by group; 0 for a whole history
   std::map<Route, uint64_t> first_decided_;
-  std::set<std::pair<uint32_t, std::string>> unnamed_;  // by group, as release 0.2 recorded them
+  std::set<std::pair<uint32_t, std::string>> unnamed_;  // by group: records without a peer
   std::map<std::pair<Route, uint64_t>, Pair> pairs_;
 };
 
@@ -137,9 +137,7 @@ Result<BookingComparison> compare_bookings(Link& link, uint64_t cluster,
   for (const auto& [group, report] : audit.transits) {
     const uint64_t last_lsn = Position{report.position}.lsn();
     ListBookings request{.first_lsn = last_lsn - std::min(last_lsn, records_max) + 1,
-                         .is_of_any_peer = true,
-                         .reads_lines = true};
-    if (audit.books.at(group).terms.format < kWholeCrossings.format) continue;
+                         .is_of_any_peer = true};
     while (request.first_lsn != 0) {
       const auto page = link.ask(cluster, group, request, timeout);
       if (!page) return page.error();

@@ -99,8 +99,7 @@ std::optional<Booking> read_booking(const api::Core& core, const log::Record& re
 bool determines_other_booking(const Booking& booking) {
   const Credit& credit = booking.credit;
   if (!booking.is_credit || credit.is_whole()) return true;
-  if (!credit.payer) return false;
-  const AccountId payer{*credit.payer};
+  const AccountId payer{credit.payer};
   const AccountId payee{credit.payee};
   const Payment plain = credit.make_head().debit({}, credit.amount).credit({}, credit.amount);
   const Posting credit_first[] = {plain.postings()[1], plain.postings()[0]};
@@ -112,7 +111,6 @@ bool determines_other_booking(const Booking& booking) {
 Result<Bookings> ask_for_bookings(Link& link, uint64_t cluster, uint32_t group,
                                   ListBookings request, std::chrono::milliseconds timeout) {
   Bookings all;
-  request.reads_lines = true;
   do {
     const auto page = link.ask(cluster, group, request, timeout);
     if (!page) return page.error();

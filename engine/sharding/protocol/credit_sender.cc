@@ -82,16 +82,11 @@ Result<void> CreditSender::deliver_batches(const Credits& head, size_t& decided,
     Credits& batch = batches.emplace_back(head);
     batch.after = parts.empty() ? 0 : parts.back().back()->attempt;
     parts.push_back(rest.first(count));
-    if (takes_pipelines_)
-      batch.packed = pack_credits(parts.back());
-    else
-      for (const Credit* credit : parts.back()) batch.credits.push_back(*credit);
+    batch.credits = pack_credits(parts.back());
     rest = rest.subspan(count);
-  } while (!rest.empty() && takes_pipelines_ && batches.size() < kBatchesInFlightMax);
-  takes_pipelines_ = false;
+  } while (!rest.empty() && batches.size() < kBatchesInFlightMax);
   auto part = parts.begin();
   const auto take = [&](const Decisions& answer) {
-    takes_pipelines_ = answer.takes_pipelines;
     auto done = finish_batch(target, *part++, answer, decided);
     if (finished) finished();
     return done;
@@ -108,8 +103,8 @@ Result<void> CreditSender::finish_batch(const book::PeerIdentity& target, Batch 
     if (outcome) outcome = done;
   }
   if (!outcome || answer.decided.size() >= batch.size()) return outcome;
-  // A host of release 0.3 has taken over, and has seen no credits in a packed batch.
-  if (answer.stop_reason == Code{}) return Code::backpressure;
+  if (answer.stop_reason == Code{})
+    return base::error_of(Code::damaged, "another group has left a credit undecided");
   if (answer.stop_reason == Code::payment_too_old)
     stranded_until_ = batch[answer.decided.size()]->attempt;
   return base::error_of(answer.stop_reason, "reported by group " + std::to_string(target_));

@@ -46,9 +46,8 @@ class CreditSender {
   // The target has settled the attempts up to this one. If a restore has brought such an attempt
   // back, it cannot be decided again. The audit reports it, and it must not hold up later ones.
   uint64_t stranded_until_ = 0;
-  bool takes_pipelines_ = false;  // as in the last answer
-  bool is_collected_ = false;     // since the last delivery
-  bool is_settled_ = false;       // the target keeps no decision for this book
+  bool is_collected_ = false;  // since the last delivery
+  bool is_settled_ = false;    // the target keeps no decision for this book
 };
 
 }  // namespace casbook::sharding

@@ -80,17 +80,18 @@ Result<void> check_may_act(const api::Core& core, const Envelope& envelope) {
 
 Result<Decisions> decide(PinnedSession& session, const Credits& request, uint32_t admission) {
   const book::PeerIdentity source{request.source, admission};
-  if (!is_cluster(request.source) || !std::ranges::all_of(request.credits, &Credit::is_sound))
+  const auto credits = unpack_credits(request.credits);
+  if (!is_cluster(request.source) || !credits || !std::ranges::all_of(*credits, &Credit::is_sound))
     return base::bad_argument("malformed list of credits from another group");
   if (auto done = session.crossings().settle(source, request.settled); !done) return done.error();
-  if (!request.credits.empty() && read_group_settings(session.core()).best_level < request.level)
+  if (!credits->empty() && read_group_settings(session.core()).best_level < request.level)
     return base::error_of(Code::level_unavailable,
                           "the payee's group has no journal, but the payer's group promises the "
                           "level durable. Run casbook serve for the payee's book");
-  Decisions answer{.takes_pipelines = true};
   if (request.after != 0 && !session.crossings().has_decided(request.source, request.after))
-    return Decisions{{}, Code::backpressure, true};
-  for (const Credit& credit : request.credits) {
+    return Decisions{{}, Code::backpressure};
+  Decisions answer;
+  for (const Credit& credit : *credits) {
     const auto decision = session.crossings().decide(source, credit);
     if (!decision) return answer.stop_reason = decision.error().code, answer;
     answer.decided.push_back(*decision);
@@ -137,8 +138,7 @@ Result<void> mend(PinnedSession& session, const RepairBookings& request) {
       !std::ranges::all_of(request.bookings, &Credit::is_sound, &Booking::credit))
     return base::bad_argument("malformed list of payments to reconcile");
   if (!std::ranges::all_of(request.bookings, determines_other_booking))
-    return base::bad_argument(
-        "a payment to reconcile is known only in part. Upgrade the casbook command");
+    return base::bad_argument("a payment to reconcile is known only in part");
   if (book::check_admitted(session.core().store))
     return base::bad_argument("only a book that has not been admitted can be reconciled");
   const book::PeerIdentity peer = identify(session, request.peer);
@@ -236,7 +236,7 @@ Result<Answer> answer_quick(PinnedSession& session, const Envelope& envelope) {
 Result<void> learn_hosts(PinnedSession& session, const Directory& groups) {
   for (const auto& entry : groups) {
     const auto is_news = [&] {
-      // Release 0.3 passes a removal on without the heir.
+      // A book may have stored a removal without its heir.
       const book::GroupHosts known = session.slots().hosts(entry.first);
       return std::pair(entry.second.revision, entry.second.heir) >
              std::pair(known.revision, known.heir);

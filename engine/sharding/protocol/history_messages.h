@@ -12,7 +12,7 @@ struct FoundPayment {
 };
 
 // Asks for the payments with that ID that have credited the account: the latest of each payer's
-// slot. Release 0.3 sends only the first three fields, and at most one payment.
+// slot.
 struct FindPayment {
   using Answer = FoundPayment;
   ExternalId id, account;
@@ -105,7 +105,8 @@ struct InheritedRecord {
   book::Handover handover{};
 };
 
-// These define a stored format, which can grow only as messages do. Errors: damaged.
+// These define a stored format, which includes the fields of PastPayment and Handover. Those must
+// stay readable whatever kGroupProtocol is. Errors: damaged.
 std::vector<std::byte> encode(const InheritedRecord& inherited_record);
 Result<InheritedRecord> decode_inherited_record(std::span<const std::byte> bytes);
 

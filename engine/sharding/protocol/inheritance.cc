@@ -83,8 +83,6 @@ std::optional<ExportItem> read_inherited_item(const log::Record& record) {
 Result<Inherited> inherit(PinnedSession& session, const Inherit& request) {
   const api::Core& core = session.core();
   if (auto sound = check_inheritance(session.slots(), request); !sound) return sound.error();
-  if (auto admitted = book::enable_feature(session.writer(), core.tables, kInheritance); !admitted)
-    return admitted.error();
   book::Age age(core.store, core.tables);
   age.keep(session.writer(), base::wall_clock_ms());
   book::Holds holds(session.writer(), core.tables, age);

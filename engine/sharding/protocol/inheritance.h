@@ -17,7 +17,6 @@
 
 namespace casbook::sharding {
 
-constexpr book::LaterFeature kInheritance{"the history of a removed group", 10};
 // An item's number is an LSN times this, plus its place among the items of that record.
 constexpr uint64_t kItemsPerRecord = 512;
 

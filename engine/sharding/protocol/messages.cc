@@ -5,21 +5,14 @@
 #include "base/error.h"
 #include "log/incarnations.h"
 
-// A struct is an array of its fields, so a later release may append some. An earlier one sends only
-// the first `required` ones, and the others keep their defaults then.
-#define CASBOOK_GROWN_FIELDS(Type, required, ...)                                                \
-  inline void to_json(nlohmann::json& json, const Type& of) {                                    \
-    json = std::apply([](auto&... field) { return array_of(field...); }, std::tie(__VA_ARGS__)); \
-  }                                                                                              \
-  inline void from_json(const nlohmann::json& json, Type& of) {                                  \
-    const size_t count = std::max<size_t>(required, json.size());                                \
-    size_t at = 0;                                                                               \
-    const auto take = [&](auto& field) {                                                         \
-      if (at < count) json.at(at++).get_to(field);                                               \
-    };                                                                                           \
-    std::apply([&](auto&... field) { (take(field), ...); }, std::tie(__VA_ARGS__));              \
+// A struct is an array of its fields.
+#define CASBOOK_FIELDS(Type, ...)                                                             \
+  inline void to_json(nlohmann::json& json, const Type& of) { json = array_of(__VA_ARGS__); } \
+  inline void from_json(const nlohmann::json& json, Type& of) {                               \
+    size_t at = 0;                                                                            \
+    std::apply([&](auto&... field) { (json.at(at++).get_to(field), ...); },                   \
+               std::tie(__VA_ARGS__));                                                        \
   }
-#define CASBOOK_FIELDS(Type, ...) CASBOOK_GROWN_FIELDS(Type, SIZE_MAX, __VA_ARGS__)
 
 template <>
 struct nlohmann::adl_serializer<std::vector<std::byte>> {
@@ -43,7 +36,7 @@ nlohmann::json array_of(const Field&... field) {
   return items;
 }
 
-// A long ID is its digest followed by its bytes, so that release 0.2 reads the digest.
+// A long ID is its digest followed by its bytes.
 inline void to_json(nlohmann::json& json, const ExternalId& id) {
   json = array_of(id.kind(), std::min<uint32_t>(id.size(), kIdBytesMax), id.words());
   if (id.has_digest())
@@ -69,7 +62,7 @@ inline void from_json(const nlohmann::json& json, std::optional<ExternalId>& id)
 namespace book {
 
 CASBOOK_FIELDS(Move, of.phase, of.peer, of.epoch, of.attempt, of.page)
-CASBOOK_GROWN_FIELDS(GroupHosts, 2, of.hosts, of.revision, of.heir)
+CASBOOK_FIELDS(GroupHosts, of.hosts, of.revision, of.heir)
 CASBOOK_FIELDS(Handover, of.slot, of.is_arrival, of.peer, of.former_epoch, of.epoch, of.lsn,
                of.time_ms)
 CASBOOK_FIELDS(OwnershipInterval, of.group, of.epoch, of.after, of.until, of.source, of.began_ms,
@@ -81,61 +74,56 @@ CASBOOK_FIELDS(OwnershipHistory, of.known, of.unknown_until, of.unbroken_after)
 namespace sharding {
 
 CASBOOK_FIELDS(CreditLine, of.account, of.ledger, of.scale, of.side, of.amount, of.is_of_target)
-CASBOOK_GROWN_FIELDS(Credit, 9, of.attempt, of.id, of.payee, of.ledger, of.scale, of.amount,
-                     of.code, of.user_data, of.reference, of.user, of.payer, of.content,
-                     of.payer_debit, of.refunded, of.hold, of.keeps_hold, of.lines, of.details)
-CASBOOK_GROWN_FIELDS(Decision, 2, of.code, of.group, of.later_attempt)
+CASBOOK_FIELDS(Credit, of.attempt, of.id, of.payee, of.ledger, of.scale, of.amount, of.code,
+               of.user_data, of.reference, of.user, of.payer, of.content, of.payer_debit,
+               of.refunded, of.hold, of.keeps_hold, of.lines, of.details)
+CASBOOK_FIELDS(Decision, of.code, of.group, of.later_attempt)
 CASBOOK_FIELDS(MovedAccount, of.id, of.ledger, of.scale, of.code, of.traits, of.min_available,
                of.max_available, of.available, of.held, of.user_data, of.opened_ms)
-CASBOOK_GROWN_FIELDS(MovedHold, 10, of.id, of.account, of.state, of.amount, of.captured,
-                     of.remaining_ms, of.placed_ms, of.ended_ms, of.code, of.content, of.user_tag,
-                     of.captured_in_parts)
+CASBOOK_FIELDS(MovedHold, of.id, of.account, of.state, of.amount, of.captured, of.remaining_ms,
+               of.placed_ms, of.ended_ms, of.code, of.content, of.user_tag, of.captured_in_parts)
 CASBOOK_FIELDS(MovedId, of.form.words, of.form.kind, of.form.bytes, of.form.is_undated,
                of.answer.code, of.answer.time_ms, of.answer.content)
-CASBOOK_GROWN_FIELDS(MovedLease, 3, of.name, of.value, of.remaining_ms, of.grace_ms, of.user_tag)
+CASBOOK_FIELDS(MovedLease, of.name, of.value, of.remaining_ms, of.grace_ms, of.user_tag)
 CASBOOK_FIELDS(MovedSums, of.slot, of.hash, of.sums)
-CASBOOK_GROWN_FIELDS(SlotContents, 5, of.accounts, of.holds, of.ids, of.leases, of.date_floor_ms,
-                     of.refunds)
-CASBOOK_FIELDS(FreeCapacity, of.is_known, of.free_accounts, of.free_holds, of.free_ids, of.used_ids,
-               of.ledgers, of.transits, of.wait)
-CASBOOK_GROWN_FIELDS(SlotWeights, 2, of.accounts, of.payments, of.holds, of.former_accounts,
-                     of.room)
+CASBOOK_FIELDS(SlotContents, of.accounts, of.holds, of.ids, of.leases, of.date_floor_ms, of.refunds)
+CASBOOK_FIELDS(FreeCapacity, of.free_accounts, of.free_holds, of.free_ids, of.used_ids, of.ledgers,
+               of.transits, of.wait)
+CASBOOK_FIELDS(SlotWeights, of.accounts, of.payments, of.holds, of.former_accounts, of.room)
 CASBOOK_FIELDS(SlotRun, of.first, of.last, of.group, of.epoch)
-CASBOOK_GROWN_FIELDS(GroupSettings, 4, of.window_ms, of.best_level, of.is_replicated, of.scales,
-                     of.format)
+CASBOOK_FIELDS(GroupSettings, of.window_ms, of.best_level, of.is_replicated, of.scales)
 CASBOOK_FIELDS(AdmissionState, of.incarnation, of.is_admitted, of.own, of.known)
 CASBOOK_FIELDS(Admit, of.groups, of.admissions, of.incarnation)
-CASBOOK_GROWN_FIELDS(Description, 9, of.cluster, of.changes, of.accounts, of.group, of.membership,
-                     of.move, of.groups, of.runs, of.trouble, of.terms, of.admission)
-CASBOOK_GROWN_FIELDS(Describe, 1, of.known_changes, of.known_ledgers)
+CASBOOK_FIELDS(Description, of.cluster, of.changes, of.accounts, of.group, of.membership, of.move,
+               of.groups, of.runs, of.trouble, of.terms, of.admission)
+CASBOOK_FIELDS(Describe, of.known_changes, of.known_ledgers)
 CASBOOK_FIELDS(Join, of.groups)
-CASBOOK_GROWN_FIELDS(Decisions, 2, of.decided, of.stop_reason, of.takes_pipelines)
-CASBOOK_GROWN_FIELDS(Credits, 3, of.source, of.settled, of.credits, of.level, of.after, of.packed)
-CASBOOK_GROWN_FIELDS(MoveStep, 7, of.kind, of.source, of.epoch, of.attempt, of.slots, of.page,
-                     of.contents, of.terms)
+CASBOOK_FIELDS(Decisions, of.decided, of.stop_reason)
+CASBOOK_FIELDS(Credits, of.source, of.settled, of.credits, of.level, of.after)
+CASBOOK_FIELDS(MoveStep, of.kind, of.source, of.epoch, of.attempt, of.slots, of.page, of.contents,
+               of.terms)
 CASBOOK_FIELDS(Pause, of.moves_ms, of.crossings_ms)
 CASBOOK_FIELDS(BookReport, of.accounts, of.problems)
 CASBOOK_FIELDS(TransitLine, of.ledger, of.scale, of.balance, of.version)
-CASBOOK_GROWN_FIELDS(CrossingLine, 4, of.peer, of.attempt, of.ledger, of.amount, of.id, of.payment,
-                     of.hold, of.since_ms, of.content, of.hold_content)
-CASBOOK_GROWN_FIELDS(TransitReport, 3, of.transit, of.open, of.credited, of.redirected, of.settled,
-                     of.heard, of.position, of.shared_position, of.shared_ms)
+CASBOOK_FIELDS(CrossingLine, of.peer, of.attempt, of.ledger, of.amount, of.id, of.payment, of.hold,
+               of.since_ms, of.content, of.hold_content)
+CASBOOK_FIELDS(TransitReport, of.transit, of.open, of.credited, of.redirected, of.settled, of.heard,
+               of.position, of.shared_position, of.shared_ms)
 CASBOOK_FIELDS(ReadTransit, of.lists_crossings)
 CASBOOK_FIELDS(CancelAttempt, of.source, of.attempt)
 CASBOOK_FIELDS(EndAttempt, of.open, of.decision)
-CASBOOK_GROWN_FIELDS(Booking, 3, of.is_credit, of.peer, of.credit, of.position)
+CASBOOK_FIELDS(Booking, of.is_credit, of.peer, of.credit, of.position)
 CASBOOK_FIELDS(RepairBookings, of.peer, of.settled, of.bookings)
 CASBOOK_FIELDS(RecordedPayment::Line, of.account, of.ledger, of.side, of.amount, of.is_remote)
-CASBOOK_GROWN_FIELDS(RecordedPayment, 7, of.group, of.id, of.position, of.time_ms, of.lines,
-                     of.refunded, of.is_part, of.peer, of.attempt, of.has_all_lines,
-                     of.has_scoped_id)
+CASBOOK_FIELDS(RecordedPayment, of.group, of.id, of.position, of.time_ms, of.lines, of.refunded,
+               of.is_part, of.peer, of.attempt, of.has_all_lines, of.has_scoped_id)
 CASBOOK_FIELDS(FoundPayment, of.found)
-CASBOOK_GROWN_FIELDS(FindPayment, 3, of.id, of.account, of.position, of.is_of_any_party, of.attempt,
-                     of.payer, of.group)
-CASBOOK_GROWN_FIELDS(Bookings, 3, of.bookings, of.next_lsn, of.is_complete, of.first_lsn,
-                     of.last_lsn, of.first_position)
-CASBOOK_GROWN_FIELDS(ListBookings, 4, of.peer, of.since_ms, of.first_lsn, of.id, of.is_of_any_peer,
-                     of.last_lsn, of.reads_lines)
+CASBOOK_FIELDS(FindPayment, of.id, of.account, of.position, of.is_of_any_party, of.attempt,
+               of.payer, of.group)
+CASBOOK_FIELDS(Bookings, of.bookings, of.next_lsn, of.is_complete, of.first_lsn, of.last_lsn,
+               of.first_position)
+CASBOOK_FIELDS(ListBookings, of.peer, of.since_ms, of.first_lsn, of.id, of.is_of_any_peer,
+               of.last_lsn)
 CASBOOK_FIELDS(ReadOpenCredit, of.open)
 CASBOOK_FIELDS(MovedSumsReport, of.sums)
 CASBOOK_FIELDS(ReadMovedSums, of.slot, of.epoch, of.hash)
@@ -172,8 +160,6 @@ namespace {
 
 using nlohmann::json;
 
-constexpr int kMessageFormat = 1;  // bump when a field changes its meaning
-
 template <class Variant>
 json pack_message(const Variant& message) {
   const auto body_of = []<class Body>(const Body& body) {
@@ -182,7 +168,9 @@ json pack_message(const Variant& message) {
     else
       return json(body);
   };
-  return {{"type", message.index()}, {"body", std::visit(body_of, message)}};
+  return {{"protocol", kGroupProtocol},
+          {"type", message.index()},
+          {"body", std::visit(body_of, message)}};
 }
 
 template <class Variant, size_t Index = 0>
@@ -197,16 +185,6 @@ Variant unpack_message(const json& message) {
     else
       return message.at("body").get<Body>();
   }
-}
-
-Request unpack_request(const json& message) {
-  auto request = unpack_message<Request>(message);
-  auto* const batch = std::get_if<Credits>(&request);
-  if (!batch || batch->packed.empty()) return request;
-  auto credits = sharding::unpack_credits(std::exchange(batch->packed, {}));
-  if (!credits) throw std::invalid_argument("the packed credits cannot be read");
-  batch->credits = std::move(*credits);
-  return request;
 }
 
 std::string to_bytes(const json& message) {
@@ -246,6 +224,19 @@ bool is_sound(const InheritedRecord& record) {
          record.before.size() == record.payment[0].lines.size();
 }
 
+// A peer of protocol 1 sends no number. It acts only on a request with the key "format", so no
+// message may have that key. It does read the keys "error" and "detail" of this refusal.
+Result<void> check_protocol(const json& message) {
+  const uint64_t theirs = message.value("protocol", uint64_t{1});
+  if (theirs == kGroupProtocol) return {};
+  return base::error_of(Code::group_unavailable,
+                        "programs with the group protocols " +
+                            std::to_string(std::min(theirs, kGroupProtocol)) + " and " +
+                            std::to_string(std::max(theirs, kGroupProtocol)) +
+                            " cannot work together. Upgrade all groups and the casbook command in "
+                            "the same stop");
+}
+
 Error bad_message(const std::exception& failure) {
   return base::bad_argument(std::string("malformed message between groups: ") + failure.what());
 }
@@ -266,35 +257,37 @@ Result<Envelope> address_from(const api::Core& core, uint32_t to, Request reques
 
 std::string encode(const Envelope& envelope) {
   json message = pack_message(envelope.request);
-  message.update({{"format", kMessageFormat}, {"cluster", envelope.cluster}, {"to", envelope.to}});
-  if (envelope.incarnation != 0)
-    message.update({{"incarnation", envelope.incarnation},
-                    {"admission", envelope.admission},
-                    {"to_admission", envelope.to_admission}});
+  message.update({{"cluster", envelope.cluster},
+                  {"to", envelope.to},
+                  {"incarnation", envelope.incarnation},
+                  {"admission", envelope.admission},
+                  {"to_admission", envelope.to_admission}});
   return to_bytes(message);
 }
 
 Result<Envelope> decode_request(std::string_view bytes) try {
   const json message = from_bytes(bytes);
-  if (message.at("format") != kMessageFormat)
-    throw std::invalid_argument("unsupported message format");
+  if (auto same = check_protocol(message); !same) return same.error();
   return Envelope{.cluster = message.at("cluster"),
                   .to = message.at("to"),
-                  .request = unpack_request(message),
-                  .incarnation = message.value("incarnation", uint64_t{0}),
-                  .admission = message.value("admission", uint32_t{0}),
-                  .to_admission = message.value("to_admission", uint32_t{0})};
+                  .request = unpack_message<Request>(message),
+                  .incarnation = message.at("incarnation"),
+                  .admission = message.at("admission"),
+                  .to_admission = message.at("to_admission")};
 } catch (const std::exception& failure) {
   return bad_message(failure);
 }
 
 std::string encode(const Result<Answer>& answer) {
   if (answer) return to_bytes(pack_message(*answer));
-  return to_bytes({{"error", answer.error().code}, {"detail", answer.error().detail}});
+  return to_bytes({{"protocol", kGroupProtocol},
+                   {"error", answer.error().code},
+                   {"detail", answer.error().detail}});
 }
 
 Result<Answer> decode_answer(std::string_view bytes) try {
   const json message = from_bytes(bytes);
+  if (auto same = check_protocol(message); !same) return same.error();
   if (message.contains("error")) return base::error_of(message.at("error"), message.at("detail"));
   auto answer = unpack_message<Answer>(message);
   const auto* const past = std::get_if<PastPayments>(&answer);

@@ -1,6 +1,6 @@
 // The requests that groups receive are described in ../PROTOCOL.md. On the wire a message is
-// CBOR of {format, cluster, to, type, body}, from a group with {incarnation, admission,
-// to_admission}; an answer is {body} or {error, detail}.
+// CBOR of {protocol, cluster, to, incarnation, admission, to_admission, type, body}. An answer is
+// {protocol, type, body} or {protocol, error, detail}.
 //
 // Any request may be lost, doubled or late. An answer is given when all that it shows has the
 // book's best level.
@@ -16,6 +16,9 @@
 #include "slots/slot_weights.h"
 
 namespace casbook::sharding {
+
+// Bump it with any change to a message, to its meaning, or to the encoding of packed credits.
+constexpr uint64_t kGroupProtocol = 2;
 
 // The credits of one request take at most so much, which every gateway accepts.
 constexpr size_t kCreditBytesPerMessage = 60 << 10;
@@ -66,16 +69,14 @@ struct Admit {
 struct Decisions {
   std::vector<Decision> decided;
   Code stop_reason{};
-  bool takes_pipelines = false;  // It knows Credits::after and ::packed, unlike release 0.3.
 };
 struct Credits {
   using Answer = Decisions;
   uint32_t source = 0;
   uint64_t settled = 0;
-  std::vector<Credit> credits;
-  Level level = Level::memory;      // the source's best level, which its receipts promise
-  uint64_t after = 0;               // Nothing is decided unless this attempt has been.
-  std::vector<std::byte> packed{};  // sent in place of `credits`, and unpacked by the decoder
+  std::vector<std::byte> credits{};  // from pack_credits()
+  Level level = Level::memory;       // the source's best level, which its receipts promise
+  uint64_t after = 0;                // Nothing is decided unless this attempt has been.
 };
 
 // A step of a slot move, sent by the source group.
@@ -120,18 +121,18 @@ struct CrossingLine {
   uint64_t attempt = 0;
   std::string ledger{};  // of a credit
   Amount amount = 0;
-  // These are of an open one. Release 0.2 sends only the first.
+  // These are of an open one.
   std::string id{};  // quoted
   std::optional<ExternalId> payment{}, hold{};
   int64_t since_ms = 0;
-  // Release 0.3 sends neither of these. Other payers may have the same IDs.
+  // These tell the payment and the hold from those of other payers with the same IDs.
   uint64_t content = 0;
   uint64_t hold_content = 0;
 
   // Returns whether the credit may be from this attempt, or from a later one of the same payment.
   bool may_have_led_to(const Credit& credit) const {
     return payment == credit.id && attempt <= credit.attempt &&
-           (content == 0 || credit.content == 0 || content == credit.content);
+           (credit.content == 0 || content == credit.content);
   }
 };
 struct TransitReport {
@@ -218,7 +219,6 @@ struct ListBookings {
   std::optional<ExternalId> id{};  // only this payment's bookings
   bool is_of_any_peer = false;     // Such a list begins after the last gap.
   uint64_t last_lsn = 0;           // 0: the end of the history
-  bool reads_lines = false;        // Release 0.3 would take any booking for a single credit.
 };
 
 // Asks the source for the credit of a crossing, if that is still open. It needs no history.
@@ -242,7 +242,7 @@ struct CopyBackup {
   std::string cut;        // the text of the file that ties the groups' backups together
 };
 
-// Add at the end only: the index is the type on the wire.
+// The index is the type on the wire.
 using Request =
     std::variant<Describe, Join, Credits, MoveStep, Pause, MeasureSlots, AuditBook, ReadTransit,
                  Admit, CancelAttempt, EndAttempt, RepairBookings, FindPayment, ListBookings,
@@ -279,7 +279,7 @@ struct Envelope {
   uint64_t cluster = 0;
   uint32_t to = 0;
   Request request;
-  // Identifies the sender. It is 0 from the command and from a group that runs release 0.2.
+  // Identifies the sender. It is 0 from the command.
   uint64_t incarnation = 0;
   uint32_t admission = 0;
   uint32_t to_admission = 0;  // the addressed group's newest admission, as far as the sender knows
@@ -288,7 +288,7 @@ struct Envelope {
 // Returns the envelope in which a book sends a request. Errors: not_admitted.
 Result<Envelope> address_from(const api::Core& core, uint32_t to, Request request);
 
-// Errors of both decoders: bad_argument.
+// Errors of both decoders: bad_argument; group_unavailable if the message is of another protocol.
 std::string encode(const Envelope& envelope);
 Result<Envelope> decode_request(std::string_view bytes);
 std::string encode(const Result<Answer>& answer);
@@ -346,9 +346,9 @@ class Link {
   }
 
   template <class Question>
-  static Result<typename Question::Answer> read_answer(uint32_t group,
-                                                       const Result<std::string>& bytes) {
+  Result<typename Question::Answer> read_answer(uint32_t group, const Result<std::string>& bytes) {
     auto answer = bytes ? decode_answer(*bytes) : bytes.error();
+    if (!answer && answer.error().code == Code::group_unavailable) prefer_another_host(group);
     if (!answer) return of_group(group, answer.error());
     auto* const typed = std::get_if<typename Question::Answer>(&*answer);
     if (!typed)
@@ -364,6 +364,9 @@ class Link {
                             std::chrono::milliseconds timeout, const TakeReply& take) {
     for (const std::string& request : requests) take(exchange(group, request, timeout));
   }
+  // Follows a reply that the group is unavailable. That may be true of only the host that sent it,
+  // such as one with another protocol. It may be called during exchange_all().
+  virtual void prefer_another_host(uint32_t /*group*/) {}
   static Error of_group(uint32_t group, Error error);
 };
 

@@ -60,11 +60,6 @@ Result<bool> Mover::advance(const Layout* wanted) {
   const book::SlotHead head = session_.slots().head();
   if (auto admitted = book::check_admitted(session_.core().store); !admitted)
     return admitted.error();
-  if (head.is_member()) {
-    const auto scoped =
-        book::enable_feature(session_.writer(), session_.core().tables, book::kSlotScopes);
-    if (!scoped && scoped.error().code != Code::format_older) return scoped.error();
-  }
   if (!head.is_placed()) return head.is_member() ? as_progress(join()) : false;
   move_ = head.move;
   switch (move_.phase) {
@@ -135,11 +130,6 @@ std::vector<uint32_t> Mover::choose_slots(const Layout& wanted, const book::Slot
 Result<void> Mover::compare_terms(const book::SlotHead& head, uint32_t target) {
   const auto theirs = link_.ask(session_.core(), target, Describe{}, kMoverTimeout);
   if (!theirs) return theirs.error();
-  is_target_current_ = theirs->terms.is_known();
-  // Such a target would refuse the retry of a payment that was made here.
-  constexpr book::LaterFeature kValues{"the slots of an upgraded group", book::kZeroAmounts.format};
-  if (book::is_feature_enabled(session_.core().store, session_.core().tables, kValues))
-    if (auto known = check_group_knows(target, theirs->terms.format, kValues); !known) return known;
   GroupSettings own = read_group_settings(session_.core());
   own.scales = read_scales(session_.core());
   return check_same_settings(head.group, own, target, theirs->terms);
@@ -243,9 +233,6 @@ Result<void> Mover::open_transits(const SlotContents& contents) {
 }
 
 Result<void> Mover::send_contents(const SlotContents& contents) {
-  if (!contents.refunds.empty() && !is_target_current_)
-    return base::error_of(Code::format_older,
-                          "the target group runs release 0.2, which would forget refunds");
   if (auto opened = open_transits(contents); !opened) return opened;
   for (SlotContents& page : split_contents(contents))
     if (auto told = tell(MoveStep::Kind::write, {}, std::move(page)); !told) return told;

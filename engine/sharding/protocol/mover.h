@@ -65,9 +65,8 @@ class Mover {
   Link& link_;
   const std::chrono::milliseconds fence_max_;
   const RecordSource records_;
-  bool is_target_current_ = false;  // It does not run release 0.2.
-  book::Move move_;                 // as recorded in the book
-  uint32_t pages_ = 0;              // pages sent in this move
+  book::Move move_;     // as recorded in the book
+  uint32_t pages_ = 0;  // pages sent in this move
   Clock::time_point fenced_at_;
   uint32_t next_slot_ = 0;                      // rotates, so that blocked slots delay no others
   uint32_t slots_per_move_ = kSlotsPerMoveMax;  // fewer after a failure

@@ -69,7 +69,7 @@ Result<FoundPayment> find_in_any_group(const GroupReader& groups, const FindPaym
   return found.empty() ? FoundPayment{} : choose_original(std::move(found), request);
 }
 
-// Returns false if the other group has not recorded the payment yet, or one runs release 0.3.
+// Returns false if the other group has not recorded the payment yet.
 Result<bool> add_other_record(const GroupReader& groups, Original& original) {
   const RecordedPayment& first = original.records.front();
   const auto remote = std::ranges::find_if(first.lines, &RecordedPayment::Line::is_remote);
@@ -94,7 +94,7 @@ Result<void> add_counted(const GroupReader& groups, std::span<const uint32_t> co
       if (!*is_added)
         return base::error_of(Code::group_unavailable,
                               "this refund needs both records of its payment, but a group has not "
-                              "finished that payment, or has not been upgraded");
+                              "finished that payment");
     }
     const ExternalId& account = original.whole().lines[line].account;
     const uint32_t slot = slot_of(AccountId{account});
@@ -135,7 +135,7 @@ Result<std::optional<Original>> find_original(const GroupReader& groups, FindPay
   if (!first) return first.error();
   if (first->found.empty()) return std::optional<Original>();
   Original original{.records = {first->found[0]}, .asked_at = asked_at};
-  // A booking that release 0.3 has recorded is refunded by itself if the payer's record is gone.
+  // A half record is refunded by itself if the payer's record is gone.
   if (!original.whole().has_all_lines)
     if (auto added = add_other_record(groups, original);
         !added && added.error().code == Code::group_unavailable)

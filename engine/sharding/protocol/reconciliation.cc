@@ -55,8 +55,7 @@ class RepairPlanner {
     const auto is_later_capture = [&](const Repair& repair) {
       return repair.group == group_ && repair.kind == Repair::Kind::debit && open.hold &&
              repair.booking.credit.hold == open.hold &&
-             (open.hold_content == 0 ||
-              open.hold_content == repair.booking.credit.unpack_details().hold.content);
+             open.hold_content == repair.booking.credit.unpack_details().hold.content;
     };
     if (!is_complete) {
       std::ranges::copy_if(plan_.repairs, std::back_inserter(plan_.unbooked), is_later_capture);

@@ -15,8 +15,8 @@ std::optional<Booking> read_booking(const api::Core& core, const log::Record& re
                                     const ListBookings& request);
 
 // Returns whether the booking tells all that the other group has booked. A debit always does. A
-// credit that release 0.3 has recorded does only if the content hash proves a plain payment from
-// its payer to its payee.
+// credit with a half record does only if the content hash proves a plain payment from its payer to
+// its payee.
 bool determines_other_booking(const Booking& booking);
 
 // Asks a group for all pages of a list.

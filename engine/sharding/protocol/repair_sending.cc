@@ -28,9 +28,6 @@ class RepairSender {
     std::map<uint32_t, Queue> queues;  // the debits under 0, and the credits by peer
     for (const Repair& repair : repairs) {
       if (repair.group != group_) continue;
-      const uint32_t format = audit_.books.at(group_).terms.format;
-      if (repair.booking.credit.is_more_than_credit())
-        if (auto known = check_group_knows(group_, format, kWholeCrossings); !known) return known;
       if (repair.kind == Repair::Kind::debit || repair.kind == Repair::Kind::credit)
         queues[repair.kind == Repair::Kind::debit ? 0 : repair.peer].push_back(&repair);
       else if (auto ended = end_crossing(repair); !ended)

@@ -97,7 +97,7 @@ Result<Answer> HostHistory::answer_question(const Question& question) {
   } else if constexpr (requires(GroupHistory& history) { ask_history(history, question); }) {
     const TimedHistory search{*history_, base::monotonic_ns() + timeout_.count() * base::kNsPerMs};
     const book::SlotTable table(core_->store);
-    const bool is_own = question.group == 0 || question.group == table.own_group();
+    const bool is_own = question.group == table.own_group();
     if (!is_own && find_keeper(table, question.group) != table.own_group())
       return base::error_of(Code::group_unavailable, "it has not learnt yet that it is an heir");
     const auto history =

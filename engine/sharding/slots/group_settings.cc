@@ -21,11 +21,9 @@ std::string describe_level(const GroupSettings& terms) {
 }  // namespace
 
 GroupSettings read_group_settings(const api::Core& core) {
-  const auto accepted = book::check_feature(core.store, core.tables, book::kZeroAmounts);
   return {.window_ms = core.mapping->geometry().window_ms,
           .best_level = api::best_level(core),
-          .is_replicated = core.store.is_replicated(),
-          .format = accepted ? book::kZeroAmounts.format : 0};
+          .is_replicated = core.store.is_replicated()};
 }
 
 std::map<std::string, uint32_t> read_scales(const api::Core& core) {
@@ -38,7 +36,6 @@ std::map<std::string, uint32_t> read_scales(const api::Core& core) {
 std::vector<std::string> list_mismatches(uint32_t group, const GroupSettings& terms,
                                          uint32_t other_group, const GroupSettings& other) {
   std::vector<std::string> mismatches;
-  if (!terms.is_known() || !other.is_known()) return mismatches;
   const auto compare = [&](const std::string& what, const std::string& one,
                            const std::string& another) {
     if (one == another) return;
@@ -61,14 +58,6 @@ Result<void> check_same_settings(uint32_t group, const GroupSettings& terms, uin
     text += (text.empty() ? "" : ", and ") + mismatch;
   if (text.empty()) return {};
   return base::bad_argument("all groups must have the same settings, but " + text);
-}
-
-Result<void> check_group_knows(uint32_t group, uint32_t format, book::LaterFeature feature) {
-  CASBOOK_ASSERT(feature.format > arena::kFormatVersionExtended);
-  if (format >= feature.format) return {};
-  return base::error_of(Code::format_older,
-                        "group " + std::to_string(group) + " does not accept " + feature.name +
-                            " yet. Upgrade its book, and start all its hosts with this release");
 }
 
 Result<bool> learn_ledgers(PinnedSession& session, const GroupSettings& other) {

@@ -11,13 +11,10 @@
 namespace casbook::sharding {
 
 struct GroupSettings {
-  uint64_t window_ms = 0;  // 0: the group runs release 0.2, which does not report its settings
+  uint64_t window_ms = 0;
   Level best_level = Level::memory;
   bool is_replicated = false;
   std::map<std::string, uint32_t> scales{};  // by ledger; empty if they were not asked for
-  uint32_t format = 0;  // 10 if all its hosts accept the values of that format, and otherwise 0
-
-  bool is_known() const { return window_ms != 0; }
 };
 
 // Returns the book's settings without its ledgers.
@@ -25,15 +22,11 @@ GroupSettings read_group_settings(const api::Core& core);
 std::map<std::string, uint32_t> read_scales(const api::Core& core);
 
 // Returns one sentence for each difference that could pay twice, lose money or strand an account.
-// Settings that are not known differ from none.
 std::vector<std::string> list_mismatches(uint32_t group, const GroupSettings& terms,
                                          uint32_t other_group, const GroupSettings& other);
 // Fails with bad_argument, naming each mismatch.
 Result<void> check_same_settings(uint32_t group, const GroupSettings& terms, uint32_t other_group,
                                  const GroupSettings& other);
-
-// Fails with format_older unless a group with that GroupSettings::format understands the feature.
-Result<void> check_group_knows(uint32_t group, uint32_t format, book::LaterFeature feature);
 
 // Opens the ledgers that another group has, so that a later attempt to open one of them with
 // another scale fails. Leaves half of the ledger table to the book's own users, and asks for a

@@ -6,7 +6,6 @@
 namespace casbook::sharding {
 
 Result<std::unique_ptr<PinnedSession>> PinnedSession::open(std::shared_ptr<api::Core> core) {
-  if (!book::SlotTable(core->store).exists()) return book::needs_upgrade("several groups");
   const auto session = core->attachment->open_session();
   if (!session) return session.error();
   return std::unique_ptr<PinnedSession>(new PinnedSession(std::move(core), *session));

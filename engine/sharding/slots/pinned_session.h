@@ -10,7 +10,7 @@ namespace casbook::sharding {
 
 class PinnedSession {
  public:
-  // Errors: sessions_full; format_older.
+  // Errors: sessions_full.
   static Result<std::unique_ptr<PinnedSession>> open(std::shared_ptr<api::Core> core);
   ~PinnedSession() { core_->attachment->close_session(writer_.session()); }
   PinnedSession(const PinnedSession&) = delete;

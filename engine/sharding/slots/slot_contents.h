@@ -33,7 +33,7 @@ struct MovedHold {
   uint32_t code = 0;
   uint64_t content = 0;
   uint32_t user_tag = 0;
-  // For an open hold. `amount` and `captured` exclude it, so that release 0.2 holds only the rest.
+  // For an open hold. `amount` and `captured` exclude it.
   Amount captured_in_parts = 0;
 };
 

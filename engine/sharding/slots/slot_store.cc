@@ -7,7 +7,6 @@
 #include "base/quote.h"
 #include "book/accounts/shown_payments.h"
 #include "book/ids/id_entry.h"
-#include "book/ids/long_ids.h"
 #include "book/ids/window_fill.h"
 #include "book/pay/pay.h"
 #include "book/pay/refunded_sums.h"
@@ -166,23 +165,12 @@ Result<SlotStore::Planned> SlotStore::plan_hold(const MovedHold& moved) {
   if (moved.amount < (moved.captured_in_parts == 0 ? 0 : 1) || moved.captured_in_parts < 0 ||
       moved.captured_in_parts > INT64_MAX - moved.amount)
     return base::bad_argument("amount: expected 1 to 2^63-1");
-  const book::LaterFeature feature =
-      moved.amount == 0 ? book::kZeroAmounts : book::LaterFeature{"partial captures"};
-  if (moved.amount == 0 || moved.captured_in_parts != 0)
-    if (auto admitted = book::enable_feature(writer_, tables_, feature); !admitted)
-      return admitted.error();
   const book::HoldKey key = book::HoldKey::of_hold({moved.id});
   const bool is_open = moved.state == HoldState::open;
   book::HoldCell home;
-  const book::PayerSlot slot =
-      slots_.has_scopes() ? holds_.table().slot_of_account(account->index) : std::nullopt;
+  const uint32_t slot = slot_of(AccountId{moved.account});
   Result<book::HoldCell> cell = holds_.table().find(key, home, holds_.table().in_slot(slot));
-  if (cell->index != 0 && cell->account() != account->index && !is_open && !slot)
-    return Planned::nothing;
   if (cell->index != 0 && cell->is_open()) {
-    if (cell->account() != account->index && !slot)
-      return base::error_of(Code::payment_conflict,
-                            "both groups have an open hold " + base::quoted(moved.id.text()));
     const bool is_same =
         cell->image.value[book::kHoldContent] == moved.content &&
         cell->image.value[book::kHoldPlacedMs] == static_cast<uint64_t>(moved.placed_ms);
@@ -247,8 +235,6 @@ Result<SlotStore::Planned> SlotStore::plan_changed_hold(Account account, const b
   after.image.value[book::kHoldCaptured] = static_cast<uint64_t>(effect.captured);
   holds_.add_update(set_, cell, after, ttl_of(moved));
   if (keeps_amounts) return Planned::last;
-  if (auto admitted = book::enable_feature(writer_, tables_, {"changes of holds"}); !admitted)
-    return admitted.error();
   if (auto planned = plan_held(account, effect.held_change); !planned) return planned.error();
   Payment payment(slot_move_id());
   payment.add(book::posting_of(effect));
@@ -259,10 +245,7 @@ Result<SlotStore::Planned> SlotStore::plan_changed_hold(Account account, const b
 
 Result<SlotStore::Planned> SlotStore::plan_return(const book::HoldCell& hold) {
   if (!can_take(store_, tables_, {hold.account(), 0}, hold.held())) return Code::amount_overflow;
-  // Release 0.2 can read only a void.
-  const Result<bool> may_note_move = book::admit_users(writer_, tables_);
-  if (!may_note_move) return may_note_move.error();
-  holds_.add_return(set_, hold, *may_note_move ? HoldState::moved : HoldState::voided);
+  holds_.add_return(set_, hold, HoldState::moved);
   holds_.put(set_, hold, book::kHoldInfo, book::kSpentState);  // The hold may come back.
   return Planned::more;
 }
@@ -276,8 +259,6 @@ Result<SlotStore::Planned> SlotStore::plan_id(const MovedId& moved) {
 }
 
 Result<SlotStore::Planned> SlotStore::plan_refunds(const MovedSums& moved) {
-  if (auto admitted = book::enable_feature(writer_, tables_, {"refunds after a move"}); !admitted)
-    return admitted.error();
   auto cell =
       book::read_sums(holds_.table(), {{book::kMovedRefundsKey + moved.slot, moved.hash}, 0});
   if (!cell) return cell.error();

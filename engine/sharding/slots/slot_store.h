@@ -25,7 +25,7 @@ class SlotStore {
         slots_(store_, tables) {}
 
   // Writes all but the leases and the date floor. Errors: undone if the move has ended; book_full
-  // or payment_window_full; ledger_exists, account_exists or payment_conflict if a name collides.
+  // or payment_window_full; ledger_exists or account_exists if a name collides.
   Result<void> write(const SlotContents& contents);
   // Ends the holds of the accounts in these slots, and moves their money to the transit account.
   Result<void> empty(const SlotSet& slots);

@@ -88,7 +88,7 @@ UnplacedIds weigh_ids(const api::Core& core, uint64_t placed, SlotWeights& weigh
 
 SlotWeights weigh_slots(const api::Core& core, const RecordSource& records) {
   const std::vector<uint64_t> zeros(kSlotCount);
-  SlotWeights weights{zeros, zeros, zeros, zeros, {.is_known = true}};
+  SlotWeights weights{zeros, zeros, zeros, zeros};
   const book::SlotTable table(core.store);
   const book::SlotHead head = table.head();
   weigh_accounts(core, weights);

@@ -13,7 +13,6 @@ namespace casbook::sharding {
 constexpr double kMovedIdsShareMax = 0.9;
 
 struct FreeCapacity {
-  bool is_known = false;  // Release 0.2 does not report it.
   uint64_t free_accounts = 0, free_holds = 0;
   uint64_t free_ids = 0;                // UINT64_MAX in a book that moves them to disk
   uint64_t used_ids = 0;                // in the same unit, of which a long ID takes five

@@ -1,5 +1,6 @@
 // Payments across groups.
 #include <gmock/gmock.h>
+#include <nlohmann/json.hpp>
 
 #include "daemon/serving/resize_request.h"
 #include "support/group_books.h"
@@ -162,9 +163,15 @@ TEST_F(Crossing, OfAReplacedPayersGroupIsRefusedWithOrWithoutItsIncarnation) {
   EXPECT_EQ(send("p", 30), Code::outcome_unknown);
   must(books->ask(kTestCluster, 2, sharding::Admit{.admissions = {{1, 5}}}, {}));
   EXPECT_EQ(code_of(books->deliver()), Code::not_admitted);
-  const sharding::Credits as_older_release{.source = 1, .settled = UINT64_MAX};
-  EXPECT_EQ(code_of(books->ask(kTestCluster, 2, as_older_release, {})), Code::not_admitted);
-  const sharding::MoveStep move{.source = 1, .epoch = 9, .attempt = 99, .slots = {0}};
+  const sharding::Credits anonymous{
+      .source = 1, .settled = UINT64_MAX, .credits = sharding::pack_credits({})};
+  EXPECT_EQ(code_of(books->ask(kTestCluster, 2, anonymous, {})), Code::not_admitted);
+  const sharding::MoveStep move{
+      .source = 1,
+      .epoch = 9,
+      .attempt = 99,
+      .slots = {0},
+      .terms = sharding::read_group_settings(group(1).pinned_session->core())};
   EXPECT_EQ(code_of(books->ask(kTestCluster, 2, move, {})), Code::not_admitted);
   EXPECT_EQ(funds(), "70/30 0/0");
 }
@@ -183,6 +190,67 @@ TEST_F(Crossing, IsNotEndedByTheAnswerOfAPayeesGroupThatWasReplacedMeanwhile) {
   EXPECT_EQ(send("q", 1), Code::outcome_unknown);
   EXPECT_EQ(code_of(deliver()), Code::not_admitted);
   EXPECT_EQ(funds(), "69/31 30/0");
+}
+
+// Carries messages as if their sender had another protocol. Protocol 1 has no number.
+class OtherProtocolLink : public sharding::Link {
+ public:
+  OtherProtocolLink(GroupBooks& books, uint64_t protocol) : books_(books), protocol_(protocol) {}
+
+  bool alters_requests = true;               // otherwise the answers
+  nlohmann::json last_request, last_answer;  // as this release has sent them
+
+ private:
+  Result<std::string> exchange(uint32_t group, const std::string& request,
+                               std::chrono::milliseconds) override {
+    last_request = nlohmann::json::from_cbor(request);
+    const std::string answer =
+        books_.answer(group, alters_requests ? alter(last_request) : request);
+    last_answer = nlohmann::json::from_cbor(answer);
+    return alters_requests ? answer : alter(last_answer);
+  }
+
+  std::string alter(nlohmann::json message) const {
+    message["protocol"] = protocol_;
+    if (protocol_ == 1) {
+      message.erase("protocol");
+      message["format"] = 1;
+    }
+    std::string bytes;
+    nlohmann::json::to_cbor(message, bytes);
+    return bytes;
+  }
+
+  GroupBooks& books_;
+  const uint64_t protocol_;
+};
+
+TEST_F(Crossing, StaysHeldWhileAPeerHasAnotherProtocolAndThenArrivesOnce) {
+  EXPECT_EQ(send("p", 30), Code::outcome_unknown);
+  for (const bool alters_requests : {true, false})
+    for (const uint64_t protocol : {uint64_t{1}, sharding::kGroupProtocol + 1}) {
+      OtherProtocolLink link(*books, protocol);
+      link.alters_requests = alters_requests;
+      const auto delivered = sharding::CreditSender(*group(1).pinned_session, link, 2).deliver();
+      ASSERT_EQ(code_of(delivered), Code::group_unavailable);
+      EXPECT_THAT(delivered.error().detail, HasSubstr("Upgrade all groups"));
+      EXPECT_EQ(funds(), alters_requests ? "70/30 0/0" : "70/30 30/0");
+      EXPECT_EQ(send("p", 30), Code::outcome_unknown);
+    }
+  EXPECT_EQ(pay("p", 30), kDone);
+  EXPECT_EQ(funds(), "70/0 30/0");
+  EXPECT_EQ(books->find_problems(), "");
+}
+
+// Such a peer acts only on a request whose "format" is 1, and takes an answer with an "error" for
+// a failure.
+TEST_F(Crossing, HasNoMessageThatAPeerOfProtocol1WouldActOn) {
+  EXPECT_EQ(send("p", 30), Code::outcome_unknown);
+  OtherProtocolLink link(*books, 1);
+  (void)sharding::CreditSender(*group(1).pinned_session, link, 2).deliver();
+  EXPECT_FALSE(link.last_request.contains("format"));
+  EXPECT_EQ(link.last_answer.at("error").get<Code>(), Code::group_unavailable);
+  EXPECT_THAT(link.last_answer.at("detail").get<std::string>(), HasSubstr("protocols 1 and"));
 }
 
 // Returns the funds after 90 crossings through tables of 69 holds, and each request once more.

@@ -241,9 +241,17 @@ void send_altered(GroupBooks& books, const std::function<void(sharding::Credits&
   must(sharding::decode_answer(books.answer(2, sharding::encode(sent))));
 }
 
-TEST_F(Orders, RecordedInTheFormatOfRelease03AreFullyRefundable) {
+void send_altered_credit(GroupBooks& books, const std::function<void(sharding::Credit&)>& change) {
+  send_altered(books, [&](sharding::Credits& sent) {
+    sharding::Credit credit = sharding::unpack_credits(sent.credits).value().at(0);
+    change(credit);
+    sent.credits = sharding::pack_credits(std::array{&std::as_const(credit)});
+  });
+}
+
+TEST_F(Orders, WithAHalfRecordAreFullyRefundable) {
   EXPECT_EQ(code_of(books->order("sale", kSale)), Code::outcome_unknown);
-  send_altered(*books, [](auto& sent) { sent.credits[0] = sent.credits[0].make_booking(); });
+  send_altered_credit(*books, [](auto& credit) { credit = credit.make_booking(); });
   EXPECT_EQ(books->settle("sale", kSale), kDone);
   const auto bookings = must(books->ask(kTestCluster, 2, sharding::ListBookings{1}, {})).bookings;
   EXPECT_FALSE(sharding::determines_other_booking(bookings.at(0)));
@@ -266,8 +274,8 @@ class AlteredOrders : public Orders {
 
 TEST_F(AlteredOrders, FailTheAuditAlthoughTheLedgerSumsToZero) {
   EXPECT_EQ(code_of(books->order("sale", kSale)), Code::outcome_unknown);
-  send_altered(*books,
-               [](auto& sent) { sent.credits[0].lines[2].account = account_id("bank").value; });
+  send_altered_credit(*books,
+                      [](auto& credit) { credit.lines[2].account = account_id("bank").value; });
   EXPECT_EQ(books->settle("sale", kSale), kDone);
   EXPECT_EQ(books->find_problems(),
             "payment \"sale\" is recorded differently in group 1 and group 2; ");

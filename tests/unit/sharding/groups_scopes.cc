@@ -184,7 +184,18 @@ TEST(ShardedBook, ShortPathPaymentsAreReplayedByTheNextSlotOwner) {
   EXPECT_EQ(books.find_problems(), "");
 }
 
-TEST(ShardedBook, CountsRefundsOfAnOlderPaymentWhereRelease03Did) {
+// Leaves the book as a conversion does, so that its payments so far have no scoped ID.
+void end_unscoped_ids(sharding::PinnedSession& session) {
+  const api::Core& core = session.core();
+  const auto head = commit::read_cell<book::kHasLongIds + 1>(
+      core.store, session.writer().executor(), core.tables.hold(0));
+  commit::WriteSet set;
+  set.describe(commit::Kind::move_horizon, base::wall_clock_ms());
+  set.set(core.tables.hold(0), book::kHasLongIds, head.version, 2, head.value[book::kHasLongIds]);
+  ASSERT_EQ(session.writer().commit(set).outcome, commit::Outcome::committed);
+}
+
+TEST(ShardedBook, CountsRefundsOfAPaymentWithoutAScopedIdUnderAKeyWithoutTheLsn) {
   const GroupFiles files(2);
   GroupBooks books(files);
   Session& session = books[1].session;
@@ -192,6 +203,7 @@ TEST(ShardedBook, CountsRefundsOfAnOlderPaymentWhereRelease03Did) {
   const Account payee = books.open("{a}2");
   must(session.pay(Payment(payment_id("p")).debit(payer, 5).credit(payee, 5)));
   const PaymentInfo sale = must(books[1].book.lookup(payment_id("p")));
+  end_unscoped_ids(*books[1].pinned_session);
   books.found();
   books.move("{a}", 2, 1);
   EXPECT_EQ(books.settle("r1", {{"{a}2", -3}, {"{a}1", 3}}, refund_of("p")), kDone);
@@ -203,13 +215,14 @@ TEST(ShardedBook, CountsRefundsOfAnOlderPaymentWhereRelease03Did) {
   EXPECT_EQ(must(books[1].book.refunded(sale)), (book::Refunded{3, 3}));
 }
 
-// The payment "old" is from before the book admitted format 10, so its sum has the other key.
+// The payment "old" has no scoped ID, so its sum has the other key.
 TEST(ShardedBook, FindsBothKindsOfRefundedSumAfterAResize) {
   const GroupFiles files(2);
   std::optional<GroupBooks> books(files);
   const Account payer = books->open("{a}1", kNoLimits);
   const Account payee = books->open("{a}2", kNoLimits);
   must((*books)[1].session.pay(Payment(payment_id("old")).debit(payer, 5).credit(payee, 5)));
+  end_unscoped_ids(*(*books)[1].pinned_session);
   books->found();
   must(books->pay(payment_id("new"), "{a}1", "{a}2", 5));
   const std::array sales{must((*books)[1].book.lookup(payment_id("old"))),

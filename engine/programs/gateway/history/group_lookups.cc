@@ -32,7 +32,7 @@ Result<PastUse> find_kept_use(const sharding::GroupReader& groups,
     if (!uses.is_found()) continue;
     for (const sharding::PastPayment& use : uses->payments) {
       if (selector.slot && selector.slot != use.find_payer_slot()) continue;
-      // Release 0.3 has not always recorded the first payer in the payee's group.
+      // A half record in the payee's group may not have the first payer.
       if (best && !best->find_payer().is_remote && !use.find_payer().is_remote &&
           best->find_payer_slot() != use.find_payer_slot())
         return book::refuse_shared_id(selector.id);

@@ -106,15 +106,9 @@ Result<sharding::OrderOutcome> pay_order(Call& call, const sharding::Order& orde
   const auto session = call.file->pinned_session();
   if (!session) return session.error();
   const book::StampScope stamp((*session)->writer(), {call.stamp, call.slot});
-  bool awaits_first_poll = false;
-  auto outcome = (*session)->pay(order, [&](uint32_t group, auto feature) -> Result<void> {
-    auto admitted = service.peer_state.admit_crossing(
-        group, core.mapping->capacity(arena::GrowingTable::holds));
-    if (!admitted || !feature) return admitted;
-    const auto format = service.peer_state.with([&](auto& state) { return state.formats[group]; });
-    awaits_first_poll = !format;
-    return format ? sharding::check_group_knows(group, *format, *feature)
-                  : group_unavailable(group);
+  auto outcome = (*session)->pay(order, [&](uint32_t group) {
+    return service.peer_state.admit_crossing(group,
+                                             core.mapping->capacity(arena::GrowingTable::holds));
   });
   if (outcome && outcome->group != 0) {
     service.peer_state.note_crossing(outcome->group, outcome->cells);
@@ -125,7 +119,7 @@ Result<sharding::OrderOutcome> pay_order(Call& call, const sharding::Order& orde
   if (api::is_shut(error)) return api::why_shut(core, error);
   const bool may_get_room = error.code == Code::book_full &&
                             service.loop.now_ms() < service.crossing_begun_ms + kRoomTimeoutMs;
-  return may_get_room || awaits_first_poll ? call.postpone(error) : error;
+  return may_get_room ? call.postpone(error) : error;
 }
 
 // Searches once for each request, unless the book changes its file or the account its group.
@@ -166,8 +160,8 @@ Result<void> check_returning_accounts(Call& call, const NamedRequest& request,
   return {};
 }
 
-// Release 0.3 and local processes store the ID of a whole refund with its first debit, whichever
-// payee the request names.
+// Local processes store the ID of a whole refund with its first debit, whichever payee the request
+// names.
 std::optional<Receipt> find_refund_of_other_payee(const api::Core& core, sharding::Order order) {
   if (order.payment.posting_count() != 0 || order.relation.term != 0) return std::nullopt;
   for (const auto& line : order.original->whole().lines) {

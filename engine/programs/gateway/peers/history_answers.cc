@@ -46,10 +46,6 @@ Result<sharding::Bookings> list_bookings(const HostedBook& hosted,
     return listed.next_lsn == 0;
   });
   if (!read) return read.error();
-  if (!request.reads_lines &&
-      std::ranges::any_of(listed.bookings, &sharding::Credit::is_more_than_credit,
-                          &sharding::Booking::credit))
-    return base::bad_argument("this casbook command cannot read all the payments. Upgrade it");
   return listed;
 }
 

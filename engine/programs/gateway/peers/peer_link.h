@@ -34,13 +34,14 @@ class PeerLink final : public sharding::Link {
     std::optional<Endpoint> endpoint;
     std::optional<Channel> channel;
     size_t turn = 0;
-    std::string hosts;  // for which the endpoint was chosen
+    std::string hosts;  // for which the endpoint was chosen; empty if it is to be chosen again
   };
 
   Result<std::string> exchange(uint32_t group, const std::string& request,
                                std::chrono::milliseconds timeout) override;
   void exchange_all(uint32_t group, std::span<const std::string> requests,
                     std::chrono::milliseconds timeout, const TakeReply& take) override;
+  void prefer_another_host(uint32_t group) override { peers_[group].hosts.clear(); }
   Result<client::RespValue> try_exchange(PeerConnection& peer, const std::string& request,
                                          Deadline deadline);
   void take_next_host(uint32_t group, PeerConnection& peer);

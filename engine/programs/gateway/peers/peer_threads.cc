@@ -105,7 +105,7 @@ class LeaderBinding {
 
 // Asks a group who it is. A leader keeps what it learns. `known` is what it need not be told again.
 Result<void> poll_peer_topology(LeaderBinding<sharding::CreditSender>& binding, uint32_t group,
-                                sharding::Describe& known, std::optional<uint32_t>& format) {
+                                sharding::Describe& known) {
   const book::SlotHead head = book::SlotTable(binding.core()->store).head();
   const auto found = binding.link().ask(*binding.core(), group, known, kPollTimeout);
   if (!found) return found.error();
@@ -114,7 +114,6 @@ Result<void> poll_peer_topology(LeaderBinding<sharding::CreditSender>& binding, 
   if (!found->admission.is_admitted)
     return base::error_of(Code::not_admitted,
                           "the gateways listed for this group serve a restored or replaced book");
-  format = found->terms.format;
   if (sharding::PinnedSession* const session = binding.session()) {
     if (auto learnt = sharding::learn_admissions(*session, found->admission.known); !learnt)
       return learnt;
@@ -163,12 +162,10 @@ class CreditWorker {
     const book::SlotTable table(store);
     is_removed_ = table.hosts(group_).hosts.empty();
     const bool may_ask = !is_removed_ && book::check_admitted(store);
-    unreachable_.note(may_ask ? poll_peer_topology(binding_, group_, known_, format_)
-                              : Result<void>());
+    unreachable_.note(may_ask ? poll_peer_topology(binding_, group_, known_) : Result<void>());
     peer_state_.set_down(group_, unreachable_.has_lasted() && group_ != table.head().group);
     peer_state_.with([this](PeerState& state) {
       state.leaders[group_] = is_removed_ ? std::nullopt : binding_.link().endpoint_of(group_);
-      state.formats[group_] = format_;
     });
     poll_at_ = PeerThreadClock::now() + kPollPeriod;
   }
@@ -193,7 +190,6 @@ class CreditWorker {
   LeaderBinding<sharding::CreditSender> binding_{peer_state_};
   FailureLogger unreachable_{"group_unreachable", group_}, stuck_{"crossings_wait", group_};
   sharding::Describe known_;
-  std::optional<uint32_t> format_;
   PeerThreadClock::time_point poll_at_;
   bool is_removed_ = false, has_backlog_ = false;
 };

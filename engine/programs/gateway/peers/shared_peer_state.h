@@ -37,7 +37,6 @@ class SharedPeerState {
     std::optional<Clock::time_point> founded_at;  // when this gateway saw the first layout appear
     Clock::time_point moves_paused_until, crossings_paused_until;
     std::array<std::optional<Endpoint>, kGroupsMax + 1> leaders;
-    std::array<std::optional<uint32_t>, kGroupsMax + 1> formats;  // as last reported
     std::string move_trouble;
     bool is_stopping = false;
   };

@@ -1,20 +1,19 @@
 """A request that was answered gets that answer again after its book has joined, or its slot has moved."""
-import ctypes
 import json
+from pathlib import Path
 from typing import Any
 
-from cases import payment
+from cases import HERE, payment
 from doubts import confirming_options
-from groups import ALICE, BANK, BOB, SHOP, ClusterCase, casbook
+from groups import ALICE, BANK, BOB, SHOP, ClusterCase
 from harness.wire import fields
-from scene import until
+from scene import LIBRARY, ROOT, need, run, until
 
-from casbook import _c
-from casbook._encoding import encode_payment, encode_until
+from casbook import Client, Error, Transfer
 
 
-def transfer(name: str, amount: int = 100, payer: str = BANK, payee: str = ALICE) -> casbook.Payment:
-    return casbook.Payment(name).debit(payer, amount).credit(payee, amount)
+def transfer(name: str, amount: int = 100, payer: str = BANK, payee: str = ALICE) -> Transfer:
+    return Transfer(name, "EUR").debit(payer, amount).credit(payee, amount)
 
 
 class PartedCase(ClusterCase):
@@ -101,54 +100,50 @@ class AfterMove(PartedCase):
         self.assertEqual(apply(self.two, 5, 30), (0, 2))
 
     def test_python_gets_the_first_answer_for_each_kind(self) -> None:
-        def send_all(book: casbook.Book) -> list[Any]:
-            return [book.pay(transfer("p")),
-                    book.hold(casbook.Payment("h").debit(BANK, 900), 3600),
-                    book.capture("h", transfer("c", 400)),
-                    book.refund("back", transfer("r1", 100, BOB)),
-                    book.refund("back", casbook.Payment("r2"), 200),
-                    book.refund(original, transfer("r3", 100, BOB)),
-                    *book.pay_linked([transfer("l1"), transfer("l2", 1, BOB, SHOP)])]
+        def send_all(client: Client) -> list[Any]:
+            return [client.pay(transfer("p")),
+                    client.pay(Transfer.hold("h", "EUR", 3600).debit(BANK, 900)),
+                    client.pay(Transfer.capture("c", "EUR", "h").debit(BANK, 400).credit(ALICE, 400)),
+                    client.pay(Transfer.refund("r1", "EUR", "back").debit(BOB, 100).credit(ALICE, 100)),
+                    client.pay(Transfer.refund("r2", "EUR", "back", amount=200, payer=BOB)),
+                    client.pay(Transfer.refund("r3", "EUR", "back", original=original).debit(BOB, 100).credit(ALICE, 100)),
+                    *client.pay_linked([transfer("l1"), transfer("l2", 1, BOB, SHOP)])]
 
-        with casbook.Book.attach("b", self.one.shm) as book:
-            book.pay(transfer("funds", 600))
-            book.pay(transfer("back", 600, ALICE, BOB))
-            original = book.lookup("back")
-            first = send_all(book)
+        with Client("b", directory=self.one.shm) as client:
+            client.pay(transfer("funds", 600))
+            original = client.pay(transfer("back", 600, ALICE, BOB)).position
+            first = send_all(client)
             split_list = [transfer("s1"), transfer("s2", 1, ALICE, SHOP)]
-            book.pay_linked(split_list)
+            client.pay_linked(split_list)
         self.part()
         across = fields(self.ask(payment("across")))
-        with casbook.Book.attach("b", self.two.shm) as book:
-            self.assertEqual([(each.replayed, each.time_ms) for each in send_all(book)],
+        with Client("b", directory=self.two.shm) as client:
+            self.assertEqual([(each.replayed, each.time_ms) for each in send_all(client)],
                              [(True, each.time_ms) for each in first])
-            self.assertEqual(book.pay(transfer("across")).time_ms, across["time_ms"])
-            unbalanced = casbook.Payment("unbalanced").debit(BANK, 1).credit(BOB, 500).credit(ALICE, 1)
-            for send, code in ((lambda: book.pay(transfer("p", 101)), "payment_conflict"),
-                               (lambda: book.pay(transfer("new")), "slot_moved"),
-                               (lambda: book.pay(unbalanced), "slot_moved"),
-                               (lambda: book.pay_linked([transfer("local", 1, BANK, BOB), unbalanced]), "slot_moved"),
-                               (lambda: book.pay_linked(split_list), "slot_moved")):
-                with self.assertRaises(casbook.Refused) as caught:
+            self.assertEqual(client.pay(transfer("across")).time_ms, across["time_ms"])
+            unbalanced = Transfer("unbalanced", "EUR").debit(BANK, 1).credit(BOB, 500).credit(ALICE, 1)
+            for send, code in ((lambda: client.pay(transfer("p", 101)), "payment_conflict"),
+                               (lambda: client.pay(transfer("new")), "slot_moved"),
+                               (lambda: client.pay(unbalanced), "slot_moved"),
+                               (lambda: client.pay_linked([transfer("local", 1, BANK, BOB), unbalanced]), "slot_moved"),
+                               (lambda: client.pay_linked(split_list), "slot_moved")):
+                with self.assertRaises(Error) as caught:
                     send()
                 self.assertEqual(caught.exception.code, code)
-        with casbook.Book.attach("b", self.one.shm) as book:
-            self.assertTrue(all(each.replayed for each in book.pay_linked(split_list)))
+        with Client("b", directory=self.one.shm) as client:
+            self.assertTrue(all(each.replayed for each in client.pay_linked(split_list)))
         self.assertTrue(self.rows("audit")[0]["ok"])
 
     def test_c_needs_a_remote_handle_and_gets_no_final_refusal_without_one(self) -> None:
         first = fields(self.ask(payment("p")))
         self.part()
-        with casbook.Book.attach("b", self.two.shm) as book:
-            attachment = book._attached()
-            sent = encode_payment(attachment, transfer("p", 100, BANK, BOB), encode_until(casbook.Level.MEMORY, 5))
-            _c.remote_account(ALICE.encode(), ctypes.byref(payee := _c.Account()))
-            sent.postings[1].account = payee
-            attachment.commit(_c.pay, sent, receipt := _c.Receipt())
-            self.assertEqual(receipt.time_ms, first["time_ms"])
-            sent.postings[1].account = _c.Account(2**32 - 1, sent.postings[0].account.ledger)
-            with self.assertRaisesRegex(casbook.Refused, "account_missing.*remote_account"):
-                attachment.commit(_c.pay, sent, None)
+        program = self.make_folder("/var/tmp") / "group_retries"
+        run(need("gcc"), "-Wall", "-Werror", f"-I{ROOT}/include", HERE / "group_retries.c", LIBRARY,
+            f"-Wl,-rpath,{Path(LIBRARY).parent}", "-o", program)
+        *routes, with_handle, without = run(program, self.two.shm).stdout.splitlines()
+        self.assertEqual(routes, [f"{ALICE} 749 1 0", f"{BANK} 11529 2 1"])
+        self.assertEqual(with_handle, str(first["time_ms"]))
+        self.assertRegex(without, "account_missing.*remote_account")
 
     def test_the_gateway_repeats_the_refusal_of_a_missing_payee_in_the_same_group(self) -> None:
         self.part()

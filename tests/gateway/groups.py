@@ -16,8 +16,6 @@ from cases import (CASBOOK, HERE, WITH_CLIENTS, Case, Gateway, Host, needs, need
 from harness.wire import Refusal, encode, fields
 from scene import Etcd, Process, run, until
 
-import casbook
-
 # With the upper half of the slots in group 2: 749, 3808; 8955, 11529.
 ALICE, SHOP, BOB, BANK = "alice", "shop", "bob", "bank"
 
@@ -119,8 +117,6 @@ class Routing(ClusterCase):
         self.assertEqual(wire(f"MGET {ALICE} {SHOP}"), [None, None])
         self.assert_refused(wire("CASBOOK.PAYMENT p"), "ACCOUNT is required")
         self.assertIn("slot 8955 is in group 2", self.one.casbook(f"account open b {BOB} --ledger EUR --min-available none", 1))
-        with casbook.Book.observe("b", self.one.shm) as book:  # by the C interface
-            self.assertEqual([book.route(ALICE), book.route(BOB)], [(749, 1, True), (8955, 2, False)])
         for host in self.hosts:
             asked = host.gateway.connect()
             self.assertEqual([(*run_[:2], *run_[2][:2]) for run_ in asked("CLUSTER SLOTS")],

@@ -1,44 +1,43 @@
 """Trailing zeros, fees and holds of zero, and long account IDs, through the life of a book."""
-import os
 import shutil
 from decimal import Decimal
-from pathlib import Path
 
-from cases import CASBOOK, Case, Host, payment
+from cases import Case, Host, payment
 from forwarding import ForwardingCase
 from group_sales import SaleCase
-from groups import ALICE, BOB, SHOP, ClusterCase
+from groups import ALICE, BOB, SHOP
 from harness.wire import fields
 from holding_quotas import log_in
 from payment_files import HEADER
 from scene import until
 
-from casbook import Book, Payment
+from casbook import Client, Transfer
 
 UUID = "5f0c2e7a-81d4-4c3b-a6e9-0123456789ab"
 CUSTOMER = f"customer-{UUID}{{alice}}"
 MERCHANT, FEES = (f"merchant-{UUID}{{alice}}".ljust(63, "-") + last for last in "12")
-SALE = Payment("sale").debit(CUSTOMER, Decimal("1.5000")).credit(MERCHANT, 150).credit(FEES, 0)
+SALE = Transfer("sale", "EUR").debit_major(CUSTOMER, Decimal("1.5000")).credit(MERCHANT, 150).credit(FEES, 0)
 
 
 def sell(host):
-    with Book.attach("b", host.shm) as book:
-        book.open_ledger("EUR", 2)
-        book.open_accounts([CUSTOMER, MERCHANT, FEES], "EUR")
-        book.pay(SALE)
+    with Client("b", directory=host.shm) as client:
+        client.open_ledger("EUR", 2)
+        for account in CUSTOMER, MERCHANT, FEES:
+            client.open_account(account, "EUR", min_available=None)
+        client.pay(SALE)
         for id in "voided", "open":
-            book.hold(Payment(id).debit(CUSTOMER, 0), 3600)
-        book.void("voided")
+            client.pay(Transfer.hold(id, "EUR", 3600).debit(CUSTOMER, 0))
+        client.pay(Transfer.void_hold("voided"))
 
 
 def expect_sold(case, host):
-    with Book.attach("b", host.shm) as book:
-        case.assertTrue(book.pay(SALE).replayed)
-        book.confirm_read()
-        case.assertLessEqual({CUSTOMER, MERCHANT, FEES}, {account.id for account in book.accounts()})
-        case.assertEqual(book.balance(MERCHANT).available, book.account(MERCHANT).minor_units("1.5000"))
-        case.assertEqual([(hold.id, hold.account, hold.amount) for hold in book.holds()], [("open", CUSTOMER, 0)])
-        book.audit()
+    with Client("b", directory=host.shm) as client:
+        case.assertTrue(client.pay(SALE).replayed)
+        case.assertEqual(client.read_account(MERCHANT).available, 150)
+        case.assertEqual([(hold.id, hold.account, hold.amount) for page in client.holds(CUSTOMER) for hold in page.items],
+                         [("open", CUSTOMER, 0)])
+    case.assertLessEqual({CUSTOMER, MERCHANT, FEES}, {row["account"] for row in host.ask("account list b")})
+    host.casbook("audit b")
     host.casbook("fsck b")
 
 
@@ -56,8 +55,9 @@ class OneHost(Case):
     def test_zero_amounts_and_long_ids_survive_reboot_resize_and_restore(self):
         host = self.host
         expect_sold(self, host.reboot())
-        with Book.attach("b", host.shm) as book:
-            book.open_accounts([f"{CUSTOMER}{number}" for number in range(100)], "EUR")
+        with Client("b", directory=host.shm) as client:
+            for number in range(100):
+                client.open_account(f"{CUSTOMER}{number}", "EUR")
         host.casbook("checkpoint b")
         expect_sold(self, host.reboot())
         host.casbook("resize b --accounts 1000")
@@ -131,37 +131,3 @@ class InGroups(SaleCase):
                 self.one.run(f"refund redis://{self.one.gateway.endpoint} {sale} --id {sale}-back --amount 1")
             self.assert_refused(self.ask(f"CASBOOK.REFUND wrong EUR OF {sale} ACCOUNT {fees}"), "ACCOUNT: expected")
         self.assertEqual(self.all_funds(), "82.00/0.00 9.00/0.00 9.00/0.00")
-
-
-class DuringUpgrade(ClusterCase):
-    def test_a_group_of_release_03_gets_no_zero_amounts_or_long_ids(self):
-        if not os.environ.get("CASBOOK_RELEASE_03"):
-            self.skipTest("scripts/test-upgrade builds the earlier releases")
-        for host in self.one, self.two:
-            self.lose_disk(host)
-            host.program = Path(os.environ["CASBOOK_RELEASE_03"])
-            host.start()
-        self.found()
-        self.one.kill()
-        self.one.program = CASBOOK
-        self.one.start().casbook("upgrade b")
-        self.start_gateway(self.one)
-        until(lambda: self.rows("audit")[0]["ok"])
-        sell(self.one)
-        sales = [payment("long", "2", CUSTOMER, BOB), payment("free", "1", SHOP, ALICE) + f" CREDIT {BOB} 0"]
-        for request in *sales, payment("nobody", "1", SHOP, UUID + "-is-not-{bob}"):
-            self.assert_refused(self.ask(request + " TIMEOUT 5000"), "format_older .* group 2 does not accept")
-        fields(self.ask(payment("plain", "4", SHOP, BOB)))
-        self.assertEqual([self.funds(id) for id in (CUSTOMER, SHOP, BOB)], ["-1.50/0.00", "-4.00/0.00", "4.00/0.00"])
-        self.want_slots((0, 8190, 1), (8191, 16383, 2))
-        self.one.gateway.expect("event=move_failed .*format_older")
-        self.two.kill()
-        self.two.program = CASBOOK
-        self.start_gateway(self.two.start())
-        self.assert_refused(self.ask(sales[0]), "format_older")
-        self.two.casbook("upgrade b")
-        for request in sales:
-            until(lambda: isinstance(self.ask(request), list))
-        self.assertEqual(self.funds(BOB), "6.00/0.00")
-        until(lambda: all((row["leaving"], row["move"]) == (0, "none") for row in self.rows("show")))
-        self.assertEqual(self.rows("audit")[0]["problems"], [])

@@ -193,9 +193,5 @@ if(Python3_FOUND)
   add_script_test(bench_steady in_turn.py ${CMAKE_CURRENT_BINARY_DIR}/steady.json $<TARGET_FILE:bench_steady> --processes 1)
 endif()
 
-add_test(NAME bench_python COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/interfaces.py 100)
-set_tests_properties(bench_python PROPERTIES LABELS bench TIMEOUT 60
-  ENVIRONMENT CASBOOK_LIBRARY=$<TARGET_FILE:casbook_shared>)
-
 # Google Benchmark's macros use __COUNTER__.
 set_source_files_properties(interfaces.cc PROPERTIES COMPILE_OPTIONS $<$<CXX_COMPILER_ID:Clang>:-Wno-c2y-extensions>)

@@ -1,5 +1,5 @@
 // What a payment costs from C++ and from C: 16 accounts, running numbers as ids, which come as
-// text, level memory. interfaces.py makes the same payments.
+// text, level memory.
 #include <charconv>
 
 #include <benchmark/benchmark.h>

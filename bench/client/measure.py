@@ -2,10 +2,9 @@
 """Measures the client in each language. The sides take turns, and each turn has a new book.
 
   bench/client/measure.py build/release [--rounds 3] [--seconds 10] [--dir DIR] [--tiny]
-                          [--leases [--baseline BUILD_OF_0.4] | --locks]
+                          [--leases [--baseline BUILD] | --locks]
 
-The durable rates use a book as `casbook init` configures it. Release 0.3 takes part if
-`scripts/test-upgrade --build-only` has built it.
+The durable rates use a book as `casbook init` configures it.
 
 With --leases, it instead measures the CPU of the C++ client's leases. bench/locks/README.md describes that. A baseline
 has its own library and daemon, and the same driver, compiled with its own headers.
@@ -36,7 +35,6 @@ class Side(NamedTuple):
     command: list[object]
     way: str
     build: Path
-    source: Path = ROOT
     by_url: bool = False
 
 
@@ -54,7 +52,7 @@ def start_gateway(space: Workspace, casbook: Path) -> str:
 
 def make_environment(side: Side) -> dict[str, str]:
     return {**os.environ, "CASBOOK_LIBRARY": str(side.build / "engine/libcasbook.so"),
-            "LD_LIBRARY_PATH": str(side.build / "engine"), "PYTHONPATH": str(side.source / "engine/bindings/python")}
+            "LD_LIBRARY_PATH": str(side.build / "engine"), "PYTHONPATH": str(ROOT / "engine/bindings/python")}
 
 
 def compile_driver(name: str, build: Path, folder: Path) -> Path:
@@ -140,9 +138,6 @@ def compare_languages(options: argparse.Namespace) -> None:
         compare("CPU of a payment at memory, in ns", sides, [1000 if options.tiny else 1_000_000], options)
         sides = [Side("one caller's batches", native, "batches", build), Side("C++ threads", native, "threads", build)]
         sides += [Side(name, command, "durable", build) for name, command in languages.items()]
-        earlier = build.parent / "releases/0.3"
-        if earlier.exists() and not options.tiny:
-            sides.append(Side("Python of release 0.3", python, "durable", earlier, earlier / "source"))
         compare("Durable payments a second", sides, [20, 1] if options.tiny else [2000, options.seconds], options)
 
 

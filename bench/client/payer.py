@@ -2,14 +2,11 @@
 
   payer.py BOOK memory COUNT              prints the process's CPU nanoseconds for each payment of one thread
   payer.py BOOK durable CALLERS SECONDS   prints the payments per second of that many asyncio tasks
-
-With the package of release 0.3, which has no client, `durable` uses Book.pay_async.
 """
 import asyncio
 import itertools
 import sys
 import time
-from typing import Awaitable, Callable
 
 import casbook
 
@@ -18,10 +15,13 @@ FIRST_ID = time.time_ns()
 WARM_UP_COUNT = 2000
 
 
-def pay_in_turn(client: "casbook.Client", numbers: range) -> None:
+def make_transfer(n: int) -> casbook.Transfer:
+    return casbook.Transfer(FIRST_ID + n, "EUR").debit(ACCOUNTS[n % 1000], 1).credit(ACCOUNTS[(7 * n + 1) % 1000], 1)
+
+
+def pay_in_turn(client: casbook.Client, numbers: range) -> None:
     for n in numbers:
-        transfer = casbook.Transfer(FIRST_ID + n, "EUR")
-        client.pay(transfer.debit(ACCOUNTS[n % 1000], 1).credit(ACCOUNTS[(7 * n + 1) % 1000], 1))
+        client.pay(make_transfer(n))
 
 
 def measure_cpu_ns(book: str, count: int) -> float:
@@ -32,24 +32,14 @@ def measure_cpu_ns(book: str, count: int) -> float:
         return (time.process_time_ns() - start_ns) / count
 
 
-def open_durable_payer(name: str) -> Callable[[int, str, str], Awaitable[object]]:
-    if hasattr(casbook, "Client"):
-        client = casbook.AsyncClient(name)
-        return lambda id, payer, payee: client.pay(casbook.Transfer(id, "EUR").debit(payer, 1).credit(payee, 1))
-    book = casbook.Book.attach(name)
-    return lambda id, payer, payee: book.pay_async(casbook.Payment(str(id)).debit(payer, 1).credit(payee, 1),
-                                                   level=casbook.Level.DURABLE, timeout=30)
-
-
 async def measure_rate(book: str, callers: int, seconds: float) -> float:
-    pay = open_durable_payer(book)
+    client = casbook.AsyncClient(book)
     numbers = itertools.count()
     start = time.monotonic()
 
     async def keep_paying() -> None:
         while time.monotonic() - start < seconds:
-            n = next(numbers)
-            await pay(FIRST_ID + n, ACCOUNTS[n % 1000], ACCOUNTS[(7 * n + 1) % 1000])
+            await client.pay(make_transfer(next(numbers)))
 
     await asyncio.gather(*(keep_paying() for _ in range(callers)))
     return next(numbers) / (time.monotonic() - start)

@@ -1,5 +1,5 @@
 # The native part of casbook.Client. It is installed with libcasbook, so the pip package needs no compiler.
-# casbook/_extension.py looks for it in the folder "casbook" beside the library, also in a build tree. The target
+# casbook/_library.py looks for it in the folder "casbook" beside the library, also in a build tree. The target
 # casbook_wheel puts a bundled copy into a wheel, in wheel/ of the build tree.
 
 # The stable ABI needs only the headers of any Python from 3.10. FindPython3 can miss them if pyenv is installed.
@@ -9,7 +9,7 @@ endforeach()
 casbook_find_optional_path(CASBOOK_PYTHON_INCLUDE Python.h PATH_SUFFIXES ${python_folders}
   DOC "The headers of Python 3.10 or later")
 if(NOT CASBOOK_PYTHON_INCLUDE)
-  message(STATUS "No headers of Python 3.10 or later: Python will have casbook.Book, but not casbook.Client")
+  message(STATUS "No headers of Python 3.10 or later: the Python package gets no extension, and there is no wheel")
   return()
 endif()
 
@@ -35,7 +35,7 @@ if(CASBOOK_INSTALL)
 endif()
 
 if(TARGET casbook_bundle_tls)
-  casbook_add_bundle(casbook_python_bundle casbook_python_objects "PyInit__native; casbook_*")
+  casbook_add_bundle(casbook_python_bundle casbook_python_objects PyInit__native)
   if(CASBOOK_TESTS)
     set_target_properties(casbook_python_bundle PROPERTIES EXCLUDE_FROM_ALL OFF)
   endif()

@@ -5,10 +5,11 @@ from decimal import Decimal
 from typing import Any, Sequence
 from uuid import UUID
 
-from . import _c, answers
-from ._arguments import INT64, POSITIVE, identifier, milliseconds
-from .errors import BadArgument, Declined, Error, Retry, Unresolved
+from . import answers
+from ._arguments import count_milliseconds, format_id
+from .errors import BadArgument, Declined, Error, Failure, Retry, Unavailable, Unreachable, Unresolved
 
+_FIRST_FAILURE_NUMBER = 200
 _EXPONENT_MAX = 40  # beyond every amount, and keeps 1E+999999999 from being written out
 
 
@@ -28,18 +29,24 @@ def request_error(is_declined: bool, code: str, number: int, retry: int, message
         error = DeclinedArgument(message) if is_declined else UnresolvedArgument(message)
     else:
         error = Declined(message) if is_declined else Unresolved(message)
-    error.code = code
-    error.number = number
-    error.retry = Retry(retry)
+    error.code, error.number, error.retry = code, number, Retry(retry)
     return error
 
 
 def set_details(error: Error, *details: Any) -> None:
-    error.position, error.recorded, error.replayed, error.posting, error.payment = details
+    error.must_retry, error.position, error.recorded, error.replayed, error.posting, error.payment = details
 
 
-def opening_error(number: int, message: str) -> Error:
-    return _c.make_error(number, message.encode(), _c.LastError(posting=-1))
+def opening_error(is_transient: bool, code: str, number: int, retry: int, message: str) -> Error:
+    error: Error
+    if code == BadArgument.code:
+        error = BadArgument(message)
+    elif number >= _FIRST_FAILURE_NUMBER:
+        error = Unreachable(message) if is_transient else Failure(message)
+    else:
+        error = Unavailable(message) if is_transient else Error(message)
+    error.code, error.number, error.retry = code, number, Retry(retry)
+    return error
 
 
 def find_main_thread() -> int:
@@ -54,13 +61,10 @@ def wrong_argument(value: object, field: str, expected: str) -> Error:
     return UnresolvedArgument(f"{BadArgument.code}: {field}: expected {expected}, not {shown}")
 
 
-def to_id(value: Any, field: str) -> str:
-    if isinstance(value, str):
-        return value
-    try:
-        return identifier(value, field).decode()
-    except BadArgument:
-        raise wrong_argument(value, field, "a str, a UUID or an int of at most 128 digits") from None
+def to_id(value: object, field: str) -> str:
+    if (text := format_id(value)) is None:
+        raise wrong_argument(value, field, "a str, a UUID or an int of at most 128 digits")
+    return text
 
 
 class Major(Decimal):
@@ -96,13 +100,11 @@ def to_decimal(value: object, field: str) -> str:
     return digits.rstrip("0").rstrip(".") if "." in digits else digits
 
 
-def to_milliseconds(value: Any, field: str) -> int:
-    try:
-        if not isinstance(value, bool):
-            return milliseconds(value, field, POSITIVE if field == "ttl" else INT64)  # In C++, a TTL of 0 is None.
-    except ValueError:
-        pass
-    raise wrong_argument(value, field, "a positive number of seconds or a timedelta")
+def to_milliseconds(value: object, field: str) -> int:
+    count = count_milliseconds(value)
+    if count is None or (count == 0 and field == "ttl"):  # In C++, a TTL of 0 is None.
+        raise wrong_argument(value, field, "a positive number of seconds or a timedelta")
+    return count
 
 
 def to_halves(value: object, field: str) -> tuple[int, int]:

@@ -1,7 +1,6 @@
 """Loads the native extensions of the clients: the one that is installed with libcasbook, and the one in a wheel."""
 from __future__ import annotations
 
-import ctypes
 import os
 from functools import cache
 from importlib.machinery import ExtensionFileLoader, ModuleSpec
@@ -14,7 +13,7 @@ from .errors import Error
 ClientHandle = NewType("ClientHandle", object)  # Its last reference closes the client.
 LeaseHandle = NewType("LeaseHandle", object)  # Its last reference releases the lease.
 
-_REVISION = 3  # kRevision in native/module.cc
+_INTERFACE = 2  # kInterface in native/module.cc
 _NAME = "casbook._native"
 
 
@@ -88,14 +87,12 @@ def open_client(book: object, options: Sequence[object]) -> tuple[Extension, Cli
 
 @cache
 def _load_bundled() -> Extension:
-    return _import(_library.load_bundled()._name)
+    return _import(_library.find_bundled_extension())
 
 
 @cache
 def _load_installed() -> Extension:
-    if _library.why_not_installed:
-        raise ImportError(_library.why_not_installed)
-    return _import(os.path.join(_find_library_folder(), "casbook", "casbook_python.abi3.so"))
+    return _import(_library.find_installed_extension())
 
 
 def _import(path: str) -> Extension:
@@ -108,18 +105,6 @@ def _import(path: str) -> Extension:
                           "Python's headers installed (libpython3-dev)")
     loader = ExtensionFileLoader(_NAME, path)
     module = loader.create_module(ModuleSpec(_NAME, loader, origin=path))
-    if getattr(module, "REVISION", 1) < _REVISION:
-        raise ImportError(f"{path} is older than this Python package: install the same release of both")
+    if module.INTERFACE != _INTERFACE:
+        raise ImportError(f"{path} does not match this Python package: install the same release of both")
     return cast(Extension, module)
-
-
-def _find_library_folder() -> str:
-    """Asks the kernel, because the name by which the library was loaded may be relative or a link."""
-    address = ctypes.cast(_library.library.casbook_pay, ctypes.c_void_p).value or 0
-    with open("/proc/self/maps", "rb") as mappings:
-        for line in mappings:
-            span, *_, path = line.split(maxsplit=5)
-            start, end = span.split(b"-")
-            if int(start, 16) <= address < int(end, 16):
-                return os.path.dirname(os.fsdecode(path))
-    raise ImportError("casbook.Client cannot find libcasbook in /proc/self/maps")

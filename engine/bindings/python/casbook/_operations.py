@@ -37,9 +37,7 @@ class Operations:
         if not isinstance(level, Level):
             raise wrong_argument(level, "level", "a Level")
         directory = directory or os.environ.get("CASBOOK_DIR") or None
-        reopens_after_fork = True
-        options = level.name, timeout, queue, sessions, directory, reopens_after_fork
-        self._native, self._handle = open_client(book, options)
+        self._native, self._handle = open_client(book, (level.name, timeout, queue, sessions, directory))
         self._call = self._make_call()
         self._identity = object()  # The entries of its locks name it by this, and so do not keep it open.
 

@@ -1,12 +1,11 @@
 """Reads and compares the terms of a Transfer, which it keeps as the tuple that it sends."""
 from __future__ import annotations
 
-from contextlib import suppress
 from decimal import Decimal
 from typing import Any, Generic, NamedTuple, Sequence, TypeVar, overload
 from uuid import UUID
 
-from ._arguments import Amount, Id, identifier, milliseconds
+from ._arguments import Amount, Id, count_milliseconds, format_id
 from ._bridge import Major
 from .answers import Fence
 from .values import Side
@@ -60,15 +59,14 @@ def normalize_fields(request: Sequence[Any]) -> dict[str, Any]:
     fields["amount"] = _tag_unit(fields["amount"])
     if isinstance(fields["user_data"], UUID):
         fields["user_data"] = fields["user_data"].int
-    with suppress(ValueError):
-        fields["ttl"] = None if fields["ttl"] is None else milliseconds(fields["ttl"], "ttl")
+    if (ttl_ms := count_milliseconds(fields["ttl"])) is not None:
+        fields["ttl"] = ttl_ms
     return fields
 
 
-def normalize_id(value: Any) -> object:
-    with suppress(ValueError):  # The client will refuse it.
-        return identifier(value, "id") if isinstance(value, (int, UUID, str)) else value
-    return value
+def normalize_id(value: object) -> object:
+    """Leaves a value that is no ID as it is. The client will refuse it."""
+    return value if (text := format_id(value)) is None else text
 
 
 def _tag_unit(amount: object) -> object:

@@ -6,7 +6,7 @@ class Retry(enum.Enum):
     """When to send the same request again.
 
     NOW: the condition can clear by itself, so retry after a short pause.
-    AFTER_CHANGE: remove the cause first, for example by opening the account or using the leader.
+    AFTER_CHANGE: remove the cause first, for example by opening the account.
     NEVER: the result is final. Another attempt to move the money needs another payment ID.
     """
 
@@ -44,14 +44,7 @@ class BadArgument(Error, ValueError):
     code, number, retry = "bad_argument", 10, Retry.NEVER
 
 
-class Refused(Error):
-    """The book refused this call, or could not complete it.
-
-    Catch the subclass Declined for a final answer. Any other Refused leaves a payment unresolved.
-    """
-
-
-class Declined(Refused):
+class Declined(Error):
     """The book's final answer, such as insufficient_available. The request moved no money."""
 
 
@@ -66,27 +59,17 @@ class Unresolved(Error):
 
 
 class Failure(Error):
-    """The environment failed. For example, the book is damaged or has no free session."""
+    """A client could not be opened because its environment failed. For example, the book is damaged."""
 
 
 class Transient(Error):
-    """The cause can clear by itself, as when the daemon restarts. Retry with the same payment ID.
-
-    This attempt or an earlier one may have moved the money. retrying() retries these errors.
-    """
+    """A client could not be opened, but the cause can clear by itself, as when the daemon restarts."""
 
     must_retry = True
 
 
-class OutcomeUnknown(Transient):
-    """The request may have taken effect. Retry it with the same payment ID.
-
-    This is not a subclass of Refused, so `except Refused` does not catch it.
-    """
-
-
-class Unavailable(Transient, Refused):
-    """The book cannot complete the call at present, for example because its daemon is stopped."""
+class Unavailable(Transient):
+    """The book cannot serve a new client at present, for example because it cannot provide the level."""
 
 
 class Unreachable(Transient, Failure):
@@ -97,20 +80,3 @@ class LeaseLost(Error):
     """The lease ended inside its `with` block or under its lock, so another holder may have worked at the same time."""
 
     code, number, retry = "lease_expired", 121, Retry.AFTER_CHANGE
-
-
-_FIRST_FAILURE_NUMBER = 200
-
-
-def class_of(code: str, number: int, is_transient: bool, settles: bool) -> type[Error]:
-    """Returns the class of the exception for an error code."""
-    if code == "bad_argument":
-        return BadArgument
-    if code == "outcome_unknown":
-        return OutcomeUnknown
-    if number >= _FIRST_FAILURE_NUMBER:
-        return Unreachable if is_transient else Failure
-    if is_transient:
-        return Unavailable
-    # After a conflict, a different payment may have been paid under the ID.
-    return Declined if settles and code != "payment_conflict" else Refused

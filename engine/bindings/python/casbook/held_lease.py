@@ -13,7 +13,7 @@ from ._bridge import to_milliseconds
 from ._extension import Extension, LeaseHandle
 from .answers import Fence
 from .errors import Error, LeaseLost
-from .lease import LeaseState
+from .values import LeaseState
 
 Send = Callable[[Any, Any], Any]
 

@@ -140,7 +140,7 @@ class Transfer:
     def __hash__(self) -> int:
         """Uses only the ID, which no method changes. So a transfer stays in its place in a dict."""
         id = normalize_id(self._request[1])
-        return hash(id) if isinstance(id, bytes) else 0
+        return hash(id) if isinstance(id, str) else 0
 
     def __repr__(self) -> str:
         return f"Transfer({format_fields(self._request)})"

@@ -149,18 +149,16 @@ Object deliver_outcome(const Package& package, const Outcome& outcome) {
       converter.call(package.bridge.attribute("request_error"), is_declined, error.code,
                      static_cast<uint32_t>(error.code),
                      static_cast<uint32_t>(advise_retry(outcome)), error.message());
-  converter.call(package.bridge.attribute("set_details"), exception, error.position, error.recorded,
-                 error.replayed, error.posting, error.payment);
-  // This is no argument of set_details(), because the package of release 0.4 would refuse it.
-  PyObject* const must_retry = outcome.must_retry() ? Py_True : Py_False;
-  if (PyObject_SetAttrString(exception.get(), "must_retry", must_retry) != 0) throw Raised{};
+  converter.call(package.bridge.attribute("set_details"), exception, outcome.must_retry(),
+                 error.position, error.recorded, error.replayed, error.posting, error.payment);
   raise_exception(exception);
 }
 
 void raise_opening_error(const Package& package, const Error& error) {
-  raise_exception(AnswerConverter(package).call(package.bridge.attribute("opening_error"),
-                                                static_cast<uint32_t>(error.code),
-                                                error.message()));
+  raise_exception(AnswerConverter(package).call(
+      package.bridge.attribute("opening_error"), code_is_transient(error.code), error.code,
+      static_cast<uint32_t>(error.code), static_cast<uint32_t>(code_retry(error.code)),
+      error.message()));
 }
 
 }  // namespace casbook::python

@@ -28,8 +28,6 @@ constexpr const char* level_member_name(Level level) {
   switch (level) {
     case Level::memory:
       return "MEMORY";
-    case Level::quorum:
-      return "QUORUM";
     case Level::durable:
       return "DURABLE";
   }
@@ -41,7 +39,6 @@ constexpr const char* level_member_name(Level level) {
 struct Opening {
   std::string book;
   client::ClientOptions options;
-  bool reopens_after_fork = false;  // The package of release 0.4 would poll a stale descriptor.
 };
 
 // `request` is a sequence of a name and fields, from _operations.py or transfer.py.

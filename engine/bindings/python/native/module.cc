@@ -12,11 +12,9 @@ namespace casbook::python {
 
 namespace {
 
-// Every released package demands this number, so it never changes.
-constexpr int kInterface = 1;
-// Raise this and _REVISION in _extension.py when the package begins to need something new. An
-// extension serves the packages of its own and of all earlier revisions.
-constexpr int kRevision = 3;
+// Raise this and _INTERFACE in _extension.py whenever the package and the extension change what
+// they pass to each other. The package refuses an extension with another number.
+constexpr int kInterface = 2;
 // A signal does not interrupt poll() if it arrives just before the call, or on another thread.
 constexpr int kSignalCheckMs = 50;
 
@@ -53,7 +51,6 @@ struct OpenClient {
   Package package;
   client::Client client;
   uint64_t main_thread = 0;
-  bool reopens_after_fork = false;
   bool is_closed = false;
   uint64_t own_fork_count = fork_count;
   uint64_t last_tag = 0;  // of blocking calls, which a client never mixes with submit()
@@ -66,7 +63,7 @@ struct OpenClient {
 
   // Gives a forked child its own client.
   void follow_fork() {
-    if (!reopens_after_fork || !is_forked()) return;
+    if (!is_forked()) return;
     main_thread = read_number(package.bridge.attribute("find_main_thread")().get());
     if (!is_forked()) return;  // Another thread has had the GIL meanwhile.
     Result<client::Client> reopened = client.reopen();
@@ -153,8 +150,8 @@ Object open_client(Arguments arguments) {
   std::optional<Result<client::Client>> opened;
   run_without_gil([&] { opened.emplace(client::Client::open(opening.book, opening.options)); });
   if (!*opened) raise_opening_error(package, opened->error());
-  std::unique_ptr<OpenClient> self(new OpenClient{std::move(package), std::move(**opened),
-                                                  main_thread, opening.reopens_after_fork});
+  std::unique_ptr<OpenClient> self(
+      new OpenClient{std::move(package), std::move(**opened), main_thread});
   Object capsule(PyCapsule_New(self.get(), kClientCapsule, free_client));
   std::ignore = self.release();
   return capsule;
@@ -276,8 +273,7 @@ PyObject* create_module() {
                                     {}};
   static PyModuleDef definition = {PyModuleDef_HEAD_INIT, "casbook._native", nullptr, 0, functions};
   PyObject* made = PyModule_Create(&definition);
-  if (made != nullptr && (PyModule_AddIntConstant(made, "INTERFACE", kInterface) != 0 ||
-                          PyModule_AddIntConstant(made, "REVISION", kRevision) != 0))
+  if (made != nullptr && PyModule_AddIntConstant(made, "INTERFACE", kInterface) != 0)
     Py_CLEAR(made);
   return made;
 }

@@ -243,7 +243,6 @@ client::AcquireLease read_claim(Fields& from) {
   if (from.is_given()) claim.ttl = from.duration("ttl");
   claim.wait = from.duration("wait");
   claim.permits = from.natural<uint32_t>("permits");
-  if (from.count_left() == 0) return claim;  // as from the package of release 0.4
   if (from.is_given()) claim.owner = from.id("owner");
   claim.value = from.text("value");
   return claim;
@@ -300,12 +299,11 @@ Opening read_opening(const Object& bridge, PyObject* opening) {
   using enum Level;
   Fields from(bridge, opening);
   Opening read{from.text("book")};
-  read.options.level = from.choice("level", {memory, quorum, durable}, level_member_name);
+  read.options.level = from.choice("level", {memory, durable}, level_member_name);
   if (from.is_given()) read.options.timeout = from.duration("timeout");
   if (from.is_given()) read.options.queue = from.natural<uint32_t>("queue");
   if (from.is_given()) read.options.sessions = from.natural<uint32_t>("sessions");
   if (from.is_given()) read.options.directory = from.path("directory");
-  read.reopens_after_fork = from.count_left() > 0 && from.flag("reopens_after_fork");
   return read;
 }
 

@@ -12,7 +12,7 @@ foreach(source c_client_driver.c c_driver.c cpp_driver.cc plain_c.c plain_cpp.cc
 endforeach()
 
 # With CASBOOK_LONG, History makes about six times as many calls.
-foreach(name History GatewayReplies CommandReplies Defaults)
+foreach(name History GatewayReplies CommandReplies Defaults Sessions ClusterSessions)
   add_test(NAME interfaces.${name} COMMAND ${CASBOOK_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/run.py ${name})
   set_tests_properties(interfaces.${name} PROPERTIES LABELS interfaces TIMEOUT 2400 COST 50 ENVIRONMENT
     "CASBOOK_BUILD=${PROJECT_BINARY_DIR};CASBOOK_LIBRARY=$<TARGET_FILE:casbook_shared>")

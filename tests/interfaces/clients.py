@@ -25,9 +25,10 @@ and kinds, states and codes have their names from C++. Amounts are in minor unit
 A call that is not paid has the single row: error resolution recorded replayed position posting member message. The
 resolution is "declined" or "unresolved", and `member` is Error::payment.
 """
+from drivers import DRIVERS, FLAGS, Failed, Row
 from expectations import LINE_FACTS, Facts, columns
 from interfaces import Call
-from libraries import DRIVERS, FLAGS, REFUSAL_FACTS, Driven, Failed, Row, reading
+from libraries import REFUSAL_FACTS, Driven, reading
 from model import EXECUTED, Funds, Hold, Request
 
 

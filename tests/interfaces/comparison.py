@@ -1,31 +1,29 @@
 """Sends each request and each question through all clients, and compares their facts with the model's."""
 import contextlib
-import math
 import os
 import random
 from collections import Counter
 from typing import Any, Iterator
 
-from scene import PATIENCE
-
 from clients import CClient, CClientByUrl
 from differences import Differences
+from drivers import FOREVER, NO_WAIT
 from expectations import Expectations, Facts, resolution_of
-from hosts import ForwardingCluster
+from hosts import OpenCluster
 from interfaces import Call
 from java_client import JAVA_CLIENTS
-from libraries import C, Client, Cpp, Library, Python
+from libraries import C, Client, Cpp, Library
 from model import Entry, Guard, Model, Request, Token
 from programs import Apply, ApplyByUrl, Command, CommandByUrl, Gateway, Program
 from python_clients import PythonClient, PythonClientByUrl
 
 IS_LONG = os.environ.get("CASBOOK_LONG", "0") not in ("", "0")
-CLIENTS = (Cpp, C, Python, Gateway, Command, CommandByUrl, Apply, ApplyByUrl,
+CLIENTS = (Cpp, C, Gateway, Command, CommandByUrl, Apply, ApplyByUrl,
            CClient, CClientByUrl, PythonClient, PythonClientByUrl, *JAVA_CLIENTS)
 
 
 class Comparison:
-    def __init__(self, cluster: ForwardingCluster, seed: int) -> None:
+    def __init__(self, cluster: OpenCluster, seed: int) -> None:
         self.cluster = cluster
         self.model = Model()
         self.expected = Expectations(self.model)
@@ -54,14 +52,15 @@ class Comparison:
 
     @contextlib.contextmanager
     def _lease(self, name: str) -> Iterator[Guard]:
-        with self.on_leader["python"].book.lease(name, ttl=math.inf) as lease:
-            guard = Guard(name, Token(0, lease.token))
-            self.model.leases[name] = guard.token
-            (row,) = self.on_leader["cpp"].ask("place", name)
-            for clients in self.on_leader, self.on_follower:
-                clients["python"].leases[guard] = lease
-                clients["c"].lease_places[name] = clients["cpp"].lease_places[name] = row["place"]
-            yield guard
+        (grant,) = self.on_leader["c"].ask("acquire", name, FOREVER, NO_WAIT, 1)
+        guard = Guard(name, Token(0, grant["token"]))
+        self.model.leases[name] = guard.token
+        (row,) = self.on_leader["cpp"].ask("place", name)
+        for clients in self.on_leader, self.on_follower:
+            clients["c"].lease_places[name] = grant["place"]
+            clients["cpp"].lease_places[name] = row["place"]
+        yield guard
+        self.on_leader["c"].ask("release", grant["lease"])
 
     def send(self, *requests: Request, case: str = "") -> list[Entry]:
         """Has `apply` predict the result, one client send the request first, and all clients send it again."""
@@ -102,8 +101,7 @@ class Comparison:
 
     def _clients(self) -> list[Any]:
         """Lets the follower catch up. To save time, only a long run uses each program and PythonClient on both hosts."""
-        book = self.on_follower["python"].book
-        book.wait(book.confirm_read(timeout=PATIENCE), timeout=PATIENCE)
+        self.on_follower["c"].ask("catch-up")
         clients = [client for pair in zip(self.on_leader.values(), self.on_follower.values())
                    for client in self._chance.sample(pair, 1 if isinstance(pair[0], (Program, PythonClient)) and not IS_LONG else 2)]
         return self._chance.sample(clients, len(clients))
@@ -136,9 +134,9 @@ class Comparison:
         return hold.account if hold else "bank"
 
     def _learn_position(self, entries: list[Entry]) -> None:
-        book = self.on_leader["python"].book
         request = entries[0].request
-        position = book.lookup(request.id).position if request.has_own_id else book.lookup_hold(request.id).ended
+        call, field = ("lookup", "position") if request.has_own_id else ("hold", "ended")
+        position = self.on_leader["c"].ask(call, request.id)[0][field]
         assert all(position > entry.position for entry in self.model.log[:entries[0].index]), f"{request} was not committed"
         for entry in entries:
             entry.position = position

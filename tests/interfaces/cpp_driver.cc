@@ -1,4 +1,4 @@
-// Calls the C++ interface for libraries.py, which describes the input and the output.
+// Calls the C++ interface. tests/matrix/drivers.py describes the input and the output.
 #include <cstdlib>
 #include <iostream>
 #include <string>

@@ -7,7 +7,7 @@ from dataclasses import replace
 from scene import Scene
 
 from comparison import IS_LONG, Comparison
-from hosts import ForwardingCluster
+from hosts import OpenCluster
 from model import SCALES, Guard, Posting, Request, transfer
 from traffic import ACCOUNTS, Traffic
 
@@ -23,7 +23,7 @@ class History(Scene):
     def runTest(self) -> None:
         seed = int(os.environ.get("CASBOOK_SEED") or os.environ.get("CASBOOK_FIRST_SEED") or 1)
         print(f"CASBOOK_SEED={seed} repeats this history", flush=True)
-        self.cluster = ForwardingCluster(self)
+        self.cluster = OpenCluster(self)
         self.all = Comparison(self.cluster, seed)
         self.addCleanup(self.all.differences.report)
         self.model = self.all.model

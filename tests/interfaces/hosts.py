@@ -5,8 +5,9 @@ import time
 from harness.wire import Wire
 from scene import Group, Scene, until
 
-import casbook
 from deployments import Cluster, Server
+from drivers import Failed, Session
+from model import Request, transfer
 
 USERS = """default nopass pay read lease manage
 clerk nopass pay:EUR:alice read:EUR:alice
@@ -37,16 +38,16 @@ class OpenServer(Server):
     def known_ids(self, ids: list[str]) -> list[str]:
         def is_known(id: str) -> bool:
             try:
-                return bool(book.lookup(id))
-            except casbook.Refused as refusal:
+                return bool(session.ask("lookup", id))
+            except Failed as refusal:
                 assert refusal.code == "payment_missing", refusal
                 return False
 
-        with casbook.Book.attach("till", self.shm) as book:
+        with Session(self) as session:
             return list(filter(is_known, ids))
 
 
-class ForwardingCluster(Cluster):
+class OpenCluster(Cluster):
     """Has a long election timeout, because a request that is resent to a new leader may count as replayed."""
 
     def __init__(self, scene: Scene) -> None:
@@ -56,8 +57,6 @@ class ForwardingCluster(Cluster):
     def make_hosts(self) -> list[Server]:
         hosts = Group(OpenServer(self.scene, node) for node in (1, 2, 3))
         hosts.configure(election_timeout="2s")
-        for host in hosts:
-            host.configure("forward = true")
         self.leader = hosts[0]
         self._term = ""
         return hosts
@@ -68,12 +67,12 @@ class ForwardingCluster(Cluster):
             return [host.known_ids(ids) for host in self.hosts]
 
         def pay(count: int) -> None:
-            book.pay_batch([casbook.Payment(next(fillers)).debit("filler", 1).credit("filler", 1) for _ in range(count)])
+            session.pay_batch([Request("payment", next(fillers), transfer("filler", "filler", 1)) for _ in range(count)])
 
         fillers = (f"filler-{number}" for number in itertools.count())
         self.hosts.run("account open till filler --ledger EUR --min-available none")
         self._resize("--window 1s")
-        with casbook.Book.attach("till", self.leader.shm) as book:
+        with Session(self.leader) as session:
             for _ in range(8):  # A book notes the passing of time when it pays.
                 pay(1)
                 time.sleep(0.25)

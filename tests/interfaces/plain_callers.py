@@ -9,7 +9,6 @@ answer. The CALL is `open ACCOUNT [none]` or `pay ID PAYER PAYEE CENTS`.
 """
 import contextlib
 import json
-import os
 import tempfile
 from pathlib import Path
 
@@ -18,8 +17,8 @@ from harness.wire import Refusal, Wire, fields
 from scene import BUILD, Host, run
 
 import casbook
+from drivers import DRIVERS
 
-DRIVERS = Path(os.environ.get("CASBOOK_DRIVERS", BUILD / "tests/interfaces"))
 JAVA_CLASSES = BUILD / "tests/java/classes"
 JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData",
         "-cp", f"{JAVA_CLASSES}:{BUILD}/java/share/java/casbook.jar", "PlainCaller"]

@@ -13,10 +13,11 @@ from harness.wire import Refusal
 from scene import PATIENCE
 
 import interfaces as syntax
+from drivers import Failed
 from expectations import LINE_FACTS, Facts, columns
 from hosts import OpenServer
 from interfaces import Call, minor_units, moved_in, signed
-from libraries import Client, Failed, reading
+from libraries import Client, reading
 from model import EXECUTED, Funds, Hold
 
 

@@ -18,7 +18,7 @@ from harness.wire import Refusal
 from scene import Scene
 
 from differences import Differences
-from hosts import ForwardingCluster, OpenServer
+from hosts import OpenCluster, OpenServer
 from recording import Recording, as_maps, mask, pair_up
 
 SETUP = ["OPENLEDGER EUR 2", "OPENLEDGER JPY 0", *(f"OPENACCOUNT {name} EUR MIN none" for name in ("bank", "x", "y")),
@@ -109,7 +109,7 @@ class CommandWay(Way):
         if content:
             file.write_text("payment_id,debit_account,credit_account,amount," + content.replace(" | ", "\n") + "\n")
             os.utime(file, (0, 0))  # apply waits for more rows in a file that was just written
-            line += f" {file} --rejects {rejects} --processes 1"
+            line += f" {file} --rejects {rejects}"
         book = self.host.gateway_url if self.name == "url" else self.host.book
         if user != "default":
             book = f"redis://{user}:none@{self.host.gateway_endpoint}"
@@ -166,7 +166,7 @@ class Replies(Scene):
 class GatewayReplies(Replies):
     def test_recorded(self) -> None:
         self.play(Recording("gateway.txt"), [GatewayWay("resp3", self.serve()), GatewayWay("resp2", self.serve()),
-                                             GatewayWay("follower", ForwardingCluster(self).follower())])
+                                             GatewayWay("follower", OpenCluster(self).follower())])
 
     def test_text_that_is_not_utf8(self) -> None:
         gateway = GatewayWay("resp3", self.serve())

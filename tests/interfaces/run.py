@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares all interfaces with the model, and their replies with recorded ones.
 
-  run.py [History] [GatewayReplies] [CommandReplies] [Defaults]
+  run.py [History] [GatewayReplies] [CommandReplies] [Defaults] [Sessions] [ClusterSessions]
 
 CASBOOK_BUILD names the build directory. CASBOOK_DRIVERS names the directory of the compiled drivers, if they were
 built elsewhere. CASBOOK_RECORD=1 records the replies of the requests that have none.
@@ -17,7 +17,8 @@ from scene import main
 from defaults import Defaults
 from history import History
 from replies import CommandReplies, GatewayReplies
+from sessions import ClusterSessions, Sessions
 
-__all__ = ["CommandReplies", "Defaults", "GatewayReplies", "History"]
+__all__ = ["ClusterSessions", "CommandReplies", "Defaults", "GatewayReplies", "History", "Sessions"]
 
 main()

@@ -6,7 +6,7 @@ cell was not checked and is not listed here.
 Some cells are checked in a narrower form, because casbook documents these limits:
   * After a move, only a gateway can refund a payment. tests/gateway/group_sales.py does, and retries are checked here.
   * History and settings stay in their group, and are checked there.
-  * apply and the Python package cannot name a token, so they retry a guarded payment without it.
+  * apply and the session name no token, so they retry a guarded payment without it.
   * No scenario restores one group of a sharded deployment: tests/gateway/group_admission.py does.
 """
 from typing import Any, Callable, NamedTuple
@@ -30,9 +30,9 @@ EXEMPTIONS = [
     Exemption("balances history settings", "apply", "apply only sends payments"),
     Exemption("balances holds history settings", "batch", "a batch only sends plain payments"),
     Exemption("settings", "gateway", "the default user may not read settings"),
-    Exemption("long-keys", "command apply package batch", "only the gateway has long keys"),
-    Exemption("json-feed postgres-feed", "apply package batch gateway", "only the command runs a feed"),
-    Exemption("incarnation", "apply package batch gateway", "only the command shows the incarnation"),
+    Exemption("long-keys", "command apply session batch", "only the gateway has long keys"),
+    Exemption("json-feed postgres-feed", "apply session batch gateway", "only the command runs a feed"),
+    Exemption("incarnation", "apply session batch gateway", "only the command shows the incarnation"),
     Exemption("holds", "", "release 0.1 had no holds", lambda trial: is_as_stored(trial) and trial.deployment.release == "0.1"),
     Exemption("leases", "apply batch", "the stored book has no guarded payment to retry", is_as_stored),
     Exemption("leases", "", "this host has been up for longer than the lease in the stored file lasts",

@@ -7,7 +7,6 @@ import contextlib
 import csv
 import itertools
 import json
-import math
 import shlex
 from datetime import datetime
 from decimal import Decimal
@@ -17,8 +16,9 @@ from doubts import confirming_options, has_doubts
 from harness.wire import Refusal, Wire, fields
 from scene import PATIENCE, until
 
-import casbook
+import drivers
 from deployments import Deployment, Server
+from drivers import FOREVER, HOLD_STATES, NO_WAIT, Failed, Row
 from model import EXECUTED, SCALES, Answer, Funds, Hold, Posting, Request, Token
 
 
@@ -210,7 +210,7 @@ class Apply(Interface):
         rejects = file.with_suffix(".rejects.csv")
         with file.open("w") as out:
             csv.writer(out).writerows([self.COLUMNS.split(), *(row for call in calls for row in self.rows_of(call))])
-        line = f"apply {host.book} {file} --rejects {rejects} --processes 1 --wait {PATIENCE}s --json"
+        line = f"apply {host.book} {file} --rejects {rejects} --wait {PATIENCE}s --json"
         done = host.run(line, None)
         if has_doubts(done.stderr):  # The retries are of other files, or of other interfaces.
             done = host.run(f"{line} {confirming_options(done.stderr)}", None)
@@ -234,120 +234,100 @@ class Apply(Interface):
                 for (account, amount), text in zip(postings, amounts)]
 
 
-def payment_of(request: Request) -> casbook.Payment:
-    postings = [casbook.Posting(each.account, side_of(each), abs(each.amount)) for each in request.postings]
-    return casbook.Payment(request.id, reference=request.reference, code=request.code, postings=postings)
+def answer_of(row: Row) -> Answer:
+    """Converts a receipt, an error, or a result of a batch."""
+    outcome = row["error"] or row["outcome"] or EXECUTED
+    if outcome != EXECUTED and not row["recorded"]:
+        return Answer(outcome)
+    return Answer(outcome, bool(row["replayed"]), row["position"], row["time_ms"], row["moved"])
 
 
-def request_of(request: Request) -> casbook.Request:
-    return casbook.Request(payment_of(request), request.kind, related=request.related or None,
-                           ttl=math.inf if request.kind == "hold" else None, amount=request.amount or None,
-                           keeps_hold=request.options == "partial", closes_account="close" in request.options,
-                           balanced=balanced_side(request))
+class Session(Interface):
+    """A session of the C interface."""
 
-
-def answer_of(result: casbook.Receipt | casbook.Error | None) -> Answer:
-    if isinstance(result, casbook.Error):
-        return Answer(result.code, result.replayed, result.position) if result.recorded else Answer(result.code)
-    return Answer(EXECUTED, result.replayed, result.position, result.time_ms, result.moved) if result else Answer(EXECUTED)
-
-
-class Package(Interface):
-    """The Python package, and through it the C interface."""
-
-    name = "package"
+    name = "session"
     sends_lookups = True
 
-    def attach(self, host: Server) -> casbook.Book:
-        return casbook.Book.attach(host.book, host.shm)
-
-    def book_of(self, key: str) -> casbook.Book:
-        return self.attach(self.deployment.host_of(key))
+    def ask(self, key: str, *words: object) -> Row:
+        with drivers.Session(self.deployment.host_of(key)) as session:
+            (row,) = session.ask(*words)
+        return row
 
     def send(self, call: Call) -> Answer:
-        with self.book_of(call.payer) as book:
-            try:
-                return answer_of(self._call(book, call.request))
-            except casbook.Error as error:
-                return answer_of(error)
+        return self.retry_all([call])[0]
+
+    def retry_all(self, calls: list[Call]) -> list[Answer]:
+        hosts = [self.deployment.host_of(call.payer) for call in calls]
+        with contextlib.ExitStack() as stack:
+            sessions = {host: stack.enter_context(drivers.Session(host)) for host in set(hosts)}
+            return [self._send(sessions[host], call.request) for host, call in zip(hosts, calls)]
 
     @staticmethod
-    def _call(book: casbook.Book, request: Request) -> casbook.Receipt | None:
-        payment = payment_of(request)
-        if not request.has_own_id:
-            return book.void(request.id, timeout=PATIENCE)
-        if request.options or request.kind in ("hold_change", "hold_void"):
-            return book.pay(request_of(request), timeout=PATIENCE)
-        if request.kind == "hold":
-            return book.hold(payment, math.inf, timeout=PATIENCE)
-        if request.kind == "capture":
-            return book.capture(request.related, payment, timeout=PATIENCE)
-        if request.kind == "refund":
-            original = request.lookup.info if request.lookup else request.related
-            return book.refund(original, payment, request.amount or None, timeout=PATIENCE)
-        return book.pay(payment, timeout=PATIENCE)
+    def _send(session: drivers.Session, request: Request) -> Answer:
+        try:
+            if not request.has_own_id:
+                session.ask("void", request.id)
+                return Answer(EXECUTED)
+            if request.lookup:
+                session.ask("original", request.lookup.info["bytes"], *request.lookup.info.all["account"])
+            return answer_of(*session.send(request))
+        except Failed as error:
+            return answer_of(error.row)
 
     def link(self, calls: list[Call]) -> list[Answer]:
-        with self.book_of(calls[0].payer) as book:
-            return list(map(answer_of, book.pay_linked([request_of(call.request) for call in calls], timeout=PATIENCE)))
+        with drivers.Session(self.deployment.host_of(calls[0].payer)) as session:
+            return list(map(answer_of, session.send(*(call.request for call in calls))))
 
     def is_closed(self, account: str) -> bool:
-        with self.book_of(account) as book:
-            return book.account(account).closed
+        return bool(self.ask(account, "account", account)["closed"])
 
-    def lookup(self, id: str, payer: str) -> casbook.PaymentInfo:
-        with self.book_of(payer) as book:
-            return book.lookup(id)
+    def lookup(self, id: str, payer: str) -> Row:
+        return self.ask(payer, "save", id)
 
     def funds(self, account: str) -> Funds:
-        with self.book_of(account) as book:
-            return Funds(*book.balance(account)[:2])
+        row = self.ask(account, "funds", account)
+        return Funds(row["available"], row["held"])
 
     def hold(self, id: str, account: str) -> Hold | str:
-        with self.book_of(account) as book:
-            try:
-                hold = book.lookup_hold(id)
-            except casbook.Refused as refusal:
-                return refusal.code
-        return Hold(hold.account, hold.amount, hold.state, hold.captured)
+        try:
+            row = self.ask(account, "hold", id)
+        except Failed as error:
+            return error.code
+        return Hold(row["account"], row["amount"], HOLD_STATES[row["state"]], row["captured"])
 
     def record(self, id: str, payer: str) -> Record:
-        with self.book_of(payer) as book:
-            info = book.find_payment(id, timeout=PATIENCE)
-        return Record(info.refusal or EXECUTED, info.position, tuple(signed(*each) for each in info.postings) or None)
+        row = self.ask(payer, "find", id, 0)
+        return Record(row["outcome"], row["position"], tuple(map(Posting, row.all["account"], row.all["amount"])) or None)
 
     def user(self, id: str, payer: str) -> str:
-        with self.book_of(payer) as book:
-            return book.find_payment(id, timeout=PATIENCE).user
+        return self.ask(payer, "find", id, 0)["user"]
 
     def page_through(self, host: Server, account: str) -> list[str]:
         """Returns the IDs of the account's payments after the last gap, oldest first."""
-        ids: list[str] = []
-        cursor = None
-        with self.attach(host) as book:
+        with drivers.Session(host) as session:
             try:
-                while True:
-                    payments, cursor = book.statement(account, newest_first=True, cursor=cursor, limit=50, timeout=PATIENCE)
-                    ids += [payment.id for payment in payments]
-                    if cursor is None:
-                        break
-            except casbook.Refused as refusal:
-                if refusal.code != "past_missing":
+                rows = session.ask("newest", account, 0)
+            except Failed as error:
+                if error.code != "past_missing":
                     raise
-        return ids[::-1]
+                rows = error.earlier
+        return [row["id"] for row in reversed(rows)]
 
     def setting(self, key: str) -> str | None:
-        with self.attach(self.deployment.leaders()[1]) as book:
-            return book.setting(key)
+        with drivers.Session(self.deployment.leaders()[1]) as session:
+            try:
+                return session.ask("setting", key)[0]["value"]
+            except Failed as error:
+                if error.code != "setting_missing":
+                    raise
+                return None
 
     def try_lease(self, lease: str) -> Token | str:
         """Acquires the lease and releases it. Returns its token, or the code of the refusal."""
-        with self.book_of(lease) as book:
-            try:
-                with book.lease(lease, ttl=math.inf, wait=0) as grant:
-                    return Token(0, grant.token)
-            except casbook.Refused as refusal:
-                return refusal.code
+        try:
+            return Token(0, self.ask(lease, "acquire", lease, FOREVER, NO_WAIT, 1)["token"])
+        except Failed as error:
+            return error.code
 
 
 class Gateway(Interface):
@@ -445,7 +425,7 @@ class Gateway(Interface):
 
 
 class Batch(Interface):
-    """`pay_batch` of the Python package, and through it that of the C interface."""
+    """`casbook_pay_batch` of the C interface."""
 
     name = "batch"
 
@@ -459,10 +439,10 @@ class Batch(Interface):
         answers: dict[int, Answer] = {}
         for host in {self.deployment.host_of(call.payer) for call in calls}:
             batch = {index: call for index, call in enumerate(calls) if self.deployment.host_of(call.payer) is host}
-            with casbook.Book.attach(host.book, host.shm) as book:
-                results = book.pay_batch([payment_of(call.request) for call in batch.values()], timeout=PATIENCE)
+            with drivers.Session(host) as session:
+                results = session.pay_batch([call.request for call in batch.values()])
             answers.update(zip(batch, map(answer_of, results)))
         return [answers[index] for index in range(len(calls))]
 
 
-INTERFACES = [Command, Apply, Package, Batch, Gateway]
+INTERFACES = [Command, Apply, Session, Batch, Gateway]

@@ -42,7 +42,7 @@ class Guard(NamedTuple):
 
 
 class Lookup(NamedTuple):
-    """The result of Book.lookup(), saved for a later refund."""
+    """The result of casbook_lookup(), saved for a later refund."""
 
     serial: int  # of the entry that it describes
     info: Any

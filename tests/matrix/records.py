@@ -52,8 +52,8 @@ class History(State):
             answer = host.ask(f"statement {book} {account} --from {gap_ends[-1]}")
         opening, *lines, _ = answer
         if not self.trial.deployment.is_sharded:
-            package = self.trial.interfaces["package"]
-            self.trial.expect(package, f"the pages of {account}", lambda: package.page_through(host, account),
+            session = self.trial.interfaces["session"]
+            self.trial.expect(session, f"the pages of {account}", lambda: session.page_through(host, account),
                               [line["payment"] for line in lines if "payment" in line])
         lines = [line for line in lines if "payment" in line or minor_units(line["amount"])]
         shown = required_part(entries, len(lines), self.trial.model.history_start)

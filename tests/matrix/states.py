@@ -232,9 +232,9 @@ class Stays(State):
         self.trial.model.closed.discard(account)
 
     def check(self) -> None:
-        package = self.trial.interfaces["package"]
+        session = self.trial.interfaces["session"]
         for account in self.trial.model.closed:
-            self.trial.expect(package, f"whether {account} is closed", lambda: package.is_closed(account), True)
+            self.trial.expect(session, f"whether {account} is closed", lambda: session.is_closed(account), True)
         for part in self.entries("capture")[-1:]:
             (guest, _), (hotel, _) = part.postings
             rest = self.trial.model.holds[part.request.related].held
@@ -312,7 +312,7 @@ class Leases(State):
             self._note_grant("brief", self.trial.steadily(self._take_brief_lease))
 
     def _take_brief_lease(self) -> Token:
-        token = self.trial.interfaces["package"].try_lease("brief")
+        token = self.trial.interfaces["session"].try_lease("brief")
         assert isinstance(token, Token), token
         return token
 
@@ -337,13 +337,13 @@ class Leases(State):
             self.trial.model.leases[lease] = token
 
     def check(self) -> None:
-        package = self.trial.interfaces["package"]
+        session = self.trial.interfaces["session"]
         for lease, token in self.trial.model.leases.items():
             for interface in self.trial.interfaces_with("token"):
                 # Only the gateway shows the epoch.
                 expected = token if interface.name == "gateway" else token._replace(epoch=0)
                 self.trial.expect(interface, f"the token of {lease}", lambda: interface.token(lease), expected)
-            self.trial.expect(package, f"a second holder of {lease}", lambda: package.try_lease(lease), "lease_held")
+            self.trial.expect(session, f"a second holder of {lease}", lambda: session.try_lease(lease), "lease_held")
         for lease in self._usable():
             current = self.trial.model.leases.get(lease)
             for stale in [token for token in self.tokens.get(lease, []) if token != current][-3:]:

@@ -211,9 +211,9 @@ class Trial:
         entry.groups = {account: self.deployment.group_of(account) for account, _ in entry.postings}
         if not entry.request.has_own_id:
             return
-        info = self.steadily(lambda: self.interfaces["package"].lookup(entry.request.id, entry.postings[0].account))
-        entry.position = answer.position or info.position
-        entry.time_ms = answer.time_ms or info.time_ms
+        info = self.steadily(lambda: self.interfaces["session"].lookup(entry.request.id, entry.postings[0].account))
+        entry.position = answer.position or info["position"]
+        entry.time_ms = answer.time_ms or info["time_ms"]
         if entry.outcome == EXECUTED:
             entry.lookup = Lookup(entry.serial, info)
 

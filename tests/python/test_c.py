@@ -7,7 +7,7 @@ from pathlib import Path
 
 from scene import LIBRARY, PATIENCE, ROOT, Process, Scene, main, need, payment, run
 
-from casbook import BadArgument, LeaseLost, _c
+from casbook import BadArgument, LeaseLost
 
 
 def read_code(header: str) -> str:
@@ -17,6 +17,12 @@ def read_code(header: str) -> str:
 def structs_in(code: str) -> dict[str, list[str]]:
     return {name: re.findall(r"(\w+)(?:\[\d+\])*[,;]", body)
             for body, name in re.findall(r"typedef struct (?:\w+ )?\{(.*?)\} (\w+);", code, re.S)}
+
+
+def name_code(number: int) -> str:
+    function = ctypes.CDLL(LIBRARY).casbook_code_name
+    function.restype = ctypes.c_char_p
+    return function(number).decode()
 
 
 CODE = read_code("c.h")
@@ -48,22 +54,15 @@ class C(Scene):
         self.assertCountEqual(re.findall(r" T (casbook_\w+)", run("nm", "-D", LIBRARY).stdout),
                               re.findall(r"(casbook_\w+) \(", ABI.read_text()))
 
-    def test_python_has_the_same_layouts(self) -> None:
-        for name in structs_in(CODE):
-            mirror = getattr(_c, name.title().replace("_", "")[7:].replace("Error", "LastError"))
-            fields = [f"{field}@{getattr(mirror, field).offset}+{getattr(mirror, field).size}"
-                      for field, _ in mirror._fields_]
-            self.assertIn(f"{name} {ctypes.sizeof(mirror)}: {' '.join(fields)}\n", ABI.read_text())
-
     def test_the_header_is_short_and_has_each_code(self) -> None:
         self.assertLessEqual(len(re.findall(r"(?m)^.*\S", CODE)), 200, "lines besides the comments")
         for number in range(300):
-            if (name := _c.code_name(number).decode()) != "unknown":
+            if (name := name_code(number)) != "unknown":
                 self.assertTrue(re.search(rf"CASBOOK_{name.upper()}={number}\b", CODE), f"c.h lacks {name}")
 
     def test_python_has_the_same_codes(self) -> None:
         for error in BadArgument, LeaseLost:  # It gets all other codes from the library.
-            self.assertEqual(_c.code_name(error.number).decode(), error.code)
+            self.assertEqual(name_code(error.number), error.code)
 
     def test_the_boundary_holds(self) -> None:
         run(self.compile(Path(__file__).with_name("c_boundary.c")), self.folder)

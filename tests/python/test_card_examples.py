@@ -47,7 +47,6 @@ class CardExamples(Scene):
         self.own.use_default_directory()
         self.hosts.configure()
         for host in self.hosts:
-            host.configure("forward = true")
             host.start()
         self.hosts.run(f"ledger open {BOOK} EUR --scale 2")
         cards = " ".join(f"card-{n}" for n in range(CUSTOMERS))
@@ -65,12 +64,13 @@ class CardExamples(Scene):
         self.await_current(victim)
         fees_before = 16 * CUSTOMERS * self.orders
         self.orders += 2
-        with casbook.Book.observe(BOOK, victim.shm) as book:
+        with casbook.Client(BOOK, directory=victim.shm, level=casbook.Level.MEMORY) as client:
             service = Process(self, *command, CUSTOMERS, self.orders, env=self.env, cwd=self.prefix)
-            while service.poll() is None and book.balance("fees").available == fees_before:
+            while service.poll() is None and client.read_account("fees").available == fees_before:
                 time.sleep(0.001)
             victim.kill()
-            was_in_time = book.balance("shop").available != 684 * CUSTOMERS * self.orders
+        (shop,) = victim.ask(f"balance {BOOK} shop --memory")
+        was_in_time = int(shop["available"].replace(".", "")) != 684 * CUSTOMERS * self.orders
         victim.start().start_gateway("--listen", victim.gateway_endpoint, "--socket", "none")
         self.assertEqual((service.wait(3 * PATIENCE), service.said()), (0, ""))
         return was_in_time
@@ -80,8 +80,8 @@ class CardExamples(Scene):
         expected.update(shop=(684 * CUSTOMERS * self.orders, 0), fees=(16 * CUSTOMERS * self.orders, 0))
         for host in self.hosts:
             self.await_current(host)
-            with casbook.Book.observe(BOOK, host.shm) as book:
-                balances = {account: book.balance(account) for account in expected}
+            with casbook.Client(BOOK, directory=host.shm) as client:
+                balances = {account: client.read_account(account) for account in expected}
             self.assertEqual({account: (one.available, one.held) for account, one in balances.items()}, expected)
 
     def run_through_failovers(self, *command):

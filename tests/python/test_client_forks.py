@@ -10,9 +10,9 @@ from unittest import mock
 
 from client_scene import ClientScene, top_up
 from forking import run_in_child
-from scene import Host, main, need, open_accounts, run, until
+from scene import Host, main, need, open_accounts, run
 
-from casbook import AsyncClient, Book, Client, Declined, Unresolved
+from casbook import AsyncClient, Client, Declined, Unresolved
 
 
 class ByName(ClientScene):
@@ -99,8 +99,7 @@ class ByName(ClientScene):
     def test_a_child_keeps_the_login_of_the_opening(self):
         with mock.patch.dict(os.environ, REDISCLI_AUTH="wrong", CASBOOK_DIR="/absent"):
             run_in_child(lambda: self.client.pay(top_up(1)))
-        with Book.observe("till", self.host.shm) as book:
-            until(lambda: book.balance("alice").available == 100)
+        self.assertEqual(self.host.ask("balance till alice")[0]["available"], "1.00")
 
 
 class ByUrl(ByName):

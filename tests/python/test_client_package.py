@@ -8,9 +8,9 @@ from decimal import Decimal
 from pathlib import Path
 
 from client_scene import top_up, top_up_major
-from scene import LIBRARY, ROOT, Scene, main, need, run
+from scene import LIBRARY, ROOT, Host, Scene, main, need, open_accounts, run
 
-from casbook import BadArgument, Book, Client, Error, Level
+from casbook import BadArgument, Client, Error, Level, Unavailable, Unreachable
 
 TYPED_PROGRAM = """
 from casbook import AsyncClient, Client, Transfer
@@ -35,33 +35,34 @@ async def use(blocking: Client, waiting: AsyncClient, transfer: Transfer) -> int
 class Package(Scene):
     def setUp(self):
         super().setUp()
-        with Book.create("till", self.folder, accounts=100, payments=1000) as book:
-            book.open_ledger("EUR", 2)
-            book.open_accounts(["bank", "alice"], "EUR")
+        host = Host(self)
+        host.run("create till --accounts 100 --payments 1000")
+        open_accounts(host)
+        self.folder = host.shm
 
-    def test_the_extension_is_found_beside_the_library_and_only_the_client_needs_it(self):
-        def open_both(preparation="pass"):
-            program = (f"import casbook, os; {preparation}; os.chdir('/'); casbook.Book.attach('till'); print('book');"
-                       "casbook.Client('till', level=casbook.Level.MEMORY)")
-            done = run(sys.executable, "-c", program, code=None, cwd=folder,
-                       env={**os.environ, "CASBOOK_LIBRARY": "./link.so", "CASBOOK_DIR": self.folder})
-            self.assertEqual(done.stdout, "book\n", done.stderr)
-            return done.stderr
+    def test_the_extension_is_found_beside_the_library_and_must_match(self):
+        def open_client(preparation="pass"):
+            program = f"import casbook, os; {preparation}; os.chdir('/'); casbook.Client('till', level=casbook.Level.MEMORY)"
+            return run(sys.executable, "-c", program, code=None, cwd=folder,
+                       env={**os.environ, "CASBOOK_LIBRARY": "./link.so", "CASBOOK_DIR": self.folder}).stderr
 
         folder = self.make_folder("/var/tmp")
+        self.assertRegex(open_client(), "ImportError: .*link.so.*install casbook")
         (folder / "my lib").mkdir()
         (folder / "link.so").symlink_to(shutil.copy(LIBRARY, folder / "my lib"))
-        self.assertRegex(open_both(), "ImportError: casbook.Client needs .*my lib/casbook/.*headers")
+        self.assertRegex(open_client(), "ImportError: casbook.Client needs .*my lib/casbook/.*headers")
         shutil.copytree(Path(LIBRARY).parent / "casbook", folder / "my lib/casbook")
-        self.assertEqual(open_both(), "")
-        self.assertRegex(open_both("casbook._extension._REVISION += 1"), "ImportError: .*the same release")
+        self.assertEqual(open_client(), "")
+        for change in 1, -1:
+            self.assertRegex(open_client(f"casbook._extension._INTERFACE += {change}"), "ImportError: .*the same release")
 
     def test_opening_says_what_is_wrong(self):
-        for book, code in ("till", "level_unavailable"), ("other", "book_missing"), (None, "bad_argument"):
-            with self.assertRaises(Error) as caught:
+        for book, kind, code in (("till", Unavailable, "level_unavailable"), ("other", Unreachable, "book_missing"),
+                                 (None, BadArgument, "bad_argument")):
+            with self.assertRaises(kind) as caught:
                 Client(book, directory=self.folder)
-            self.assertEqual(caught.exception.code, code)
-        for field, value in ("level", Level.BEST), ("level", 1), ("queue", -1), ("sessions", 0), ("directory", 7):
+            self.assertEqual((caught.exception.code, caught.exception.must_retry), (code, kind is not BadArgument))
+        for field, value in ("level", 1), ("queue", -1), ("sessions", 0), ("directory", 7):
             with self.assertRaisesRegex(BadArgument, field):
                 Client("till", **{"directory": self.folder, field: value})
 

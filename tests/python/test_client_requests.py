@@ -12,8 +12,8 @@ from uuid import UUID
 from client_scene import ClientScene, top_up, top_up_major
 from scene import main, until
 
-from casbook import (UNLIMITED, AccountView, BadArgument, Book, Declined, Effect, LeaseLost, LeaseState, Payment,
-                     PostingView, Retry, Transfer, Unresolved)
+from casbook import (UNLIMITED, AccountView, BadArgument, Declined, Effect, LeaseLost, LeaseState, PostingView, Retry,
+                     Transfer, Unresolved)
 
 
 def list_items(pages):
@@ -37,9 +37,6 @@ class ByName(ClientScene):
         self.assertEqual((paid.replayed, paid.moved), (False, None))
         self.assertAlmostEqual(paid.time_ms / 1000, time.time(), delta=600)
         self.assertEqual(self.other.pay(pickle.loads(pickle.dumps(transfer))), replace(paid, replayed=True))
-        with Book.attach("till", self.host.shm) as book:
-            same = Payment("é-😀", reference="Füße 😀", code=7, user_data=data)
-            self.assertTrue(book.pay(same.debit("bank", 100).credit("alice", 100)).replayed)
         found = self.read(lambda client: client.find_payment(transfer.id))
         self.assertEqual((found.id, found.kind, found.reference, found.code, found.user_data, found.position),
                          ("é-😀", "payment", "Füße 😀", 7, data.int, paid.position))
@@ -137,7 +134,7 @@ class ByName(ClientScene):
     def test_a_wrong_argument_is_named(self):
         client = self.client
         transfers = [("id", top_up(id)) for id in (None, True, "", "a\0b", "\ud800", "x" * 129, 10**5000)] + [
-            ("transfer", Payment("old")), ("account", top_up(1, to=1.5)), ("ledger", Transfer(1, None)),
+            ("transfer", "order"), ("account", top_up(1, to=1.5)), ("ledger", Transfer(1, None)),
             ("guard", top_up(1).guard(None)), ("code", top_up(1).describe(code=2**32)),
             ("user_data", top_up(1).describe(user_data=-1)), ("reference", top_up(1).describe(b"bytes")),
             ("side", Transfer.balancing(1, "EUR", None)), ("of", Transfer.refund(1, "EUR", None)),

@@ -15,7 +15,7 @@ from unittest import mock
 from client_scene import ClientScene, top_up
 from scene import PATIENCE, main, run, until
 
-from casbook import AsyncClient, Book, Client, Declined, Level, Unresolved
+from casbook import AsyncClient, Client, Declined, Level, Unresolved
 
 
 def with_async_client(test):
@@ -45,8 +45,8 @@ def await_outcome(client):
 
 class ByName(ClientScene):
     def await_in_memory(self, amount):
-        with Book.observe("till", self.host.shm) as book:
-            until(lambda: book.balance("alice").available == amount)
+        with Client("till", directory=self.host.shm, level=Level.MEMORY) as client:
+            until(lambda: client.read_account("alice").available == amount)
 
     @contextlib.contextmanager
     def signal_during_payment(self, handler):

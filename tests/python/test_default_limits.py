@@ -1,5 +1,5 @@
 """An account cannot be overdrawn unless its owner says so, however it is opened."""
-from casbook import Book, Client
+from casbook import Client
 from scene import Host, Scene, main
 
 HEADER = "payment_id,debit_account,credit_account,amount,ledger\n"
@@ -47,15 +47,14 @@ class DefaultLimits(Scene):
         self.assertEqual([self.minimum(copy, account) for account in ("bank", "alice", "bob")], [None, "0.00", "0.00"])
 
     def test_a_follower_forwards_the_absence_of_a_minimum(self):
-        group = self.served_group(cluster_keys="forward = true")
+        group = self.served_group()
         leader = group.leader()
         follower = next(host for host in group if host is not leader)
         with Client("till", directory=follower.shm) as client:
             client.open_account("source", "EUR", min_available=None)
             client.open_account("plain", "EUR")
             self.assertEqual([client.read_account(name).min_available for name in ("source", "plain")], [None, 0])
-        with Book.attach("till", follower.shm) as book:
-            book.set_limits("plain", min_available=None, max_available=None)
+            client.change_account("plain", limits=(None, None))
         self.assertIsNone(self.minimum(leader, "plain"))
 
 

@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from client_scene import ClientScene
 from scene import PATIENCE, Process, main, until
 
-from casbook import AsyncClient, Book
+from casbook import AsyncClient
 from harness.wire import Wire
 
 HOUR = 3600
@@ -48,10 +48,6 @@ class MixedWaiters(LineScene):
         line = f"lease run till job --ttl 1h --wait {PATIENCE}s -- printenv CASBOOK_LEASE_TOKEN"
         return int(self.host.run(line).stdout)
 
-    def take_turn_by_session(self):
-        with Book.attach("till", self.host.shm) as book, book.lease("job", ttl=HOUR, wait=PATIENCE) as lease:
-            return lease.token
-
     def take_turn_by_gateway(self):
         wire = Wire(self.host.gateway.address, timeout=2 * PATIENCE)
         self.addCleanup(wire.close)
@@ -62,7 +58,7 @@ class MixedWaiters(LineScene):
 
     def test_all_kinds_of_callers_are_served_in_the_order_of_their_arrival(self):
         kinds = [lambda: self.take_turn(self.other), self.take_turn_by_gateway, lambda: self.take_turn(self.client),
-                 self.take_turn_by_command, self.take_turn_by_session]
+                 self.take_turn_by_command]
         turns = []
         with ThreadPoolExecutor(2 * len(kinds)) as pool, self.client.lease("job", ttl=HOUR):
             for take_turn in kinds + kinds[::-1]:

@@ -38,8 +38,8 @@ class Imports(unittest.TestCase):
         self.assertEqual(find_circle(self.sources), [])
 
     def test_each_form_of_import_can_close_a_circle(self):
-        for added in ("def late():\n    from .retries import retrying", "if TYPE_CHECKING:\n    from . import client",
-                      "import casbook.book", "from casbook import Client"):
+        for added in ("def late():\n    from .transfer import Transfer", "if TYPE_CHECKING:\n    from . import client",
+                      "import casbook.held_lease", "from casbook import Client"):
             with self.subTest(added):
                 self.assertNotEqual(find_circle(self.sources | {"errors": self.sources["errors"] + added}), [])
 

@@ -7,7 +7,7 @@ from recorded_metrics import RULES
 from reference import UNWRITTEN, expect_generated, generate
 from scene import LOGIN, ROOT, Host, Scene, issue_certificate, main, open_accounts, payment, until
 
-from casbook import Book, Level, Payment, retrying
+from casbook import Transfer
 
 CONFIGURATION = "engine/docs/reference/configuration.md"
 MONITORING = "engine/docs/reference/monitoring.md"
@@ -205,12 +205,11 @@ class Metrics(Scene):
 
         def pay_and_scrape():
             for number in itertools.islice(numbers, 100):
-                order = Payment(str(number)).debit("bank", 1).credit("bob", 1)
-                retrying(lambda: book.pay(order, level=Level.MEMORY))
+                client.pay(Transfer(number, "EUR").debit("bank", 1).credit("bob", 1))
             text = host.get("/metrics", LOGIN)
             return "casbook_payment_window_full_seconds" in text and parse_metrics(text)
 
-        with Book.attach("till", host.shm) as book:
+        with host.open_client("memory") as client:
             return until(pay_and_scrape)
 
     def scrape_a_cluster_in_trouble(self):

@@ -7,10 +7,9 @@ import signal
 from doubts import confirming_options
 from payment_files import HEADER, FileScene, Transfer, batch, message
 from scene import BUILD, Gateway, Scene, main, need, open_accounts, payment, run
-from small_table import TABLE, SmallHost, patiently, sale
+from small_table import TABLE, SmallHost, pay_sales
 
 import casbook
-from casbook import Book, Level, Payment, Request
 from harness.wire import Wire, fields
 
 SWEEP = "pay till --id sweep --debit alice --credit bob --amount 9 --balancing --memory"
@@ -160,8 +159,8 @@ class OldPayments(ServedScene):
             self.assertEqual(self.outcome(f"payment show {book} other --recent"), "payment_missing")
         for request in "CASBOOK.FINDPAYMENT other", "CASBOOK.REFUND r EUR OF other":
             self.assertIn("past_missing", wire(request))
-        with Book.attach("till", self.host.shm) as book:
-            self.assert_code("past_missing", book.refund, "other", Payment("r"))
+        with self.host.open_client() as client:
+            self.assert_code("past_missing", client.pay, casbook.Transfer.refund("r", "EUR", "other"))
         self.assertTrue(self.host.ask(CAPTURE + " --amount 7")[0]["replayed"])
 
     def test_an_unreadable_history_is_an_error(self):
@@ -175,14 +174,14 @@ class OldPayments(ServedScene):
         self.assertEqual(fields(wire(GATEWAY_SWEEP))["amount"], "1.00")
 
     def test_a_retried_balancing_payment_waits_for_its_amount(self):
-        request = Request.balancing(Payment("sweep").debit("alice", 900).credit("bob", 900))
-        with Book.attach("till", self.host.shm) as book:
+        request = casbook.Transfer.balancing("sweep", "EUR").debit("alice", 900).credit("bob", 900)
+        with self.host.open_client("memory") as client:
             self.host.daemon.pause()
-            self.assert_code("outcome_unknown", book.pay, request, level=Level.MEMORY, timeout=0.1)
+            self.assert_code("outcome_unknown", client.pay, request, timeout=0.1)
             self.host.daemon.end(signal.SIGKILL)
             self.assertEqual(self.host.ask(SWEEP)[0]["amount"], "1.00")
             self.host.start()
-            self.assertEqual(book.pay(request, timeout=30).moved, 100)
+            self.assertEqual(client.pay(request).moved, 100)
 
     def test_a_program_without_the_journal_asks_the_daemon(self):
         container = self.make_folder("/tmp") / "in-container"
@@ -203,9 +202,7 @@ class OldPayments(ServedScene):
 class UnreadableIds(Scene):
     def test_a_paid_row_is_not_listed_as_unpaid(self):
         open_accounts(host := SmallHost(self, archive=False).start())
-        with Book.attach("till", host.shm) as book:
-            for n in range(5 * TABLE):
-                patiently(lambda: book.pay(sale(n), level=Level.MEMORY if n % 200 else Level.BEST, timeout=30))
+        pay_sales(host, range(5 * TABLE))
         host.daemon.stop()
         host.run("resize till --accounts 3000 --drop-history")
         host.list_runs()[0].unlink()

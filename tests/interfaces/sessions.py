@@ -303,7 +303,7 @@ class ClusterSessions(AnyHostScene):
         session.ask("position")
         return session
 
-    def test_a_batch_does_not_acknowledge_the_unreplicated_payments_of_a_killed_leader(self):
+    def test_a_batch_sends_the_unreplicated_payments_of_a_killed_leader_again(self):
         self.hosts.run(payment("old"))
         leader = self.hosts.leader()
         session, observer = self.attach(leader), self.attach(leader)
@@ -316,11 +316,8 @@ class ClusterSessions(AnyHostScene):
             leader.daemon.end(signal.SIGKILL)
             self.hosts.run(payment("later"))
             leader.start()
-            first, old, last = paying.result()
-        self.assertEqual(old, "replayed")
-        # The session sends an undone payment to the new leader, and so may pay it after all.
-        self.assertLessEqual({first, last}, {"undone", "outcome_unknown", "executed"})
-        self.expect_balance_everywhere("alice", f"{2 + [first, last].count('executed')}.00")
+            self.assertEqual(paying.result(), ["executed", "replayed", "executed"])
+        self.expect_balance_everywhere("alice", "4.00")
 
     def test_changes_and_lists_of_any_host_outlast_the_leader(self):
         leader = self.hosts.leader()

@@ -37,7 +37,7 @@ EXEMPTIONS = [
     Exemption("leases", "apply batch", "the stored book has no guarded payment to retry", is_as_stored),
     Exemption("leases", "", "this host has been up for longer than the lease in the stored file lasts",
               lambda trial: isinstance(trial.deployment, Killed01) and not trial.model.leases),
-    Exemption("long-ids users stays", "", "the format of an earlier release has none",
+    Exemption("long-ids users stays", "", "the stored book has none, and has no free space for them",
               lambda trial: isinstance(trial.deployment, Stored)
               and all(entry.state != "long-ids" for entry in trial.model.log)),
     Exemption("refusals", "", "the request that was refused is not stored with the book",

@@ -33,10 +33,6 @@ class State:
         self.trial.open_account(account, min_available)
         return account
 
-    def has_current_format(self) -> bool:
-        hosts = self.trial.deployment.leaders().values()
-        return all(host.ask(f"status {host.book}")[0]["format"] >= 9 for host in hosts)
-
     def new_id(self, name: str) -> str:
         return f"{name}-r{self.trial.round}"
 
@@ -95,8 +91,6 @@ class LongIds(State):
     name = "long-ids"
 
     def grow(self) -> None:
-        if not self.has_current_format():
-            return
         customer, shop = self.account("customer"), self.account("shop")
         placed = [id for id, hold in self.trial.model.holds.items() if hold.account == customer and hold.state == "open"]
         for hold in placed[:1]:
@@ -120,9 +114,8 @@ class Users(State):
     name = "users"
 
     def grow(self) -> None:
-        if self.has_current_format():
-            request = Request("payment", self.new_id("remote"), transfer(self.account("bank"), self.account("shop"), 7))
-            self.trial.send(request, self.trial.interfaces["gateway"]).is_resent_if_lost = False
+        request = Request("payment", self.new_id("remote"), transfer(self.account("bank"), self.account("shop"), 7))
+        self.trial.send(request, self.trial.interfaces["gateway"]).is_resent_if_lost = False
 
     def check(self) -> None:
         entries = [entry for entry in self.entries("payment") if self.trial.model.has_record(entry) and not entry.has_moved]
@@ -203,8 +196,6 @@ class Stays(State):
     name = "stays"
 
     def grow(self) -> None:
-        if not self.has_current_format():
-            return
         bank, guest, hotel = self.account("bank"), self.account("guest", min_available=0), self.account("hotel")
         wallet = self.account("wallet", min_available=0)
         self._reopen(wallet)

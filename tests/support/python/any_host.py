@@ -1,19 +1,19 @@
-"""A cluster in which every host forwards, for the tests of forwarding."""
+"""A cluster of three hosts, for the tests of forwarding."""
 import signal
 
 from scene import Group, Host, Scene, open_accounts, until
 
-from casbook import Book, Payment
+from casbook import Transfer
 
 TIMEOUT = 50  # seconds. Only a failing run waits so long
 
 
 def sale(name, amount=100, payee="alice"):
-    return Payment(str(name)).debit("bank", amount).credit(payee, amount)
+    return Transfer(str(name), "EUR").debit("bank", amount).credit(payee, amount)
 
 
 class AnyHostScene(Scene):
-    cluster_keys = "forward = true"
+    cluster_keys = ""
     host_class = Host
 
     def setUp(self):
@@ -30,10 +30,8 @@ class AnyHostScene(Scene):
     def await_current(self, host):
         until(lambda: host.run("balance till bob", None).returncode == 0, host.daemon.said)
 
-    def attach(self, host):
-        book = Book.attach("till", host.shm)
-        self.addCleanup(book.close)
-        return book
+    def open_client(self, host, level="durable"):
+        return self.enterContext(host.open_client(level, timeout=TIMEOUT))
 
     def followers(self):
         leader = self.hosts.leader()

@@ -8,6 +8,7 @@ import time
 import unittest
 import urllib.request
 from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
 ROOT = Path(__file__).resolve().parents[3]
 BUILD = Path(os.environ.get("CASBOOK_BUILD", ROOT / "build/release")).resolve()
@@ -23,6 +24,9 @@ from harness.host import Gateway
 from harness.polling import PATIENCE, until
 from harness.process import Process, run
 from harness.workspace import make_folder
+
+if TYPE_CHECKING:
+    from casbook import Client
 
 # The tests import these names from here.
 __all__ = ["PATIENCE", "REDIS_PORT", "Etcd", "Gateway", "Group", "Process", "own_address", "run", "until",
@@ -65,6 +69,12 @@ class Host(harness.host.Host):
         self.program, self.env = BUILD / "tests/casbook-instrumented", {**self.env, "CASBOOK_FAULT": fault}
         self.start()
         self.program, self.env = former
+
+    def open_client(self, level: str = "durable", **options: Any) -> "Client":
+        """Opens the book by its name. A book without a daemon needs the level "memory"."""
+        from casbook import Client, Level
+
+        return Client(self.book, directory=self.shm, level=Level[level.upper()], **options)
 
     def require_password(self) -> None:
         """Configures PASSWORD as that of the page and the metrics. Call it before start()."""
@@ -140,16 +150,16 @@ def flip_bit(host: Host, shown_by: str) -> None:
 
 def pay_from_flipped_balance(group: Group) -> Host:
     """After LARGE_PAYMENT, has the leader commit the payment "wrong" from a flipped balance. Returns that host."""
-    from casbook import Book, Level, Payment
+    from casbook import Transfer
 
     at = find_amount(group.leader(), "balance till alice")
     leader = group.leader()
-    with Book.attach("till", leader.shm) as book:
-        wrong = Payment("wrong").debit("bank", 100).credit("alice", 100)
-        book.balance("alice")
+    with leader.open_client("memory") as client:
+        wrong = Transfer("wrong", "EUR").debit("bank", 100).credit("alice", 100)
+        client.read_account("alice")
         leader.daemon.pause()  # or a digest might find the bit first
         flip_bit_at(leader.shm / "casbook.till", at)
-        book.pay(wrong, level=Level.MEMORY)
+        client.pay(wrong)
         leader.daemon.send_signal(signal.SIGCONT)
     for host in group:
         until(lambda: "A diverged book" in host.daemon.said(), host.daemon.said)

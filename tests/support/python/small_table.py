@@ -4,8 +4,7 @@ import uuid
 
 from scene import Host, until
 
-import casbook
-from casbook import Payment
+from casbook import Transfer
 
 # The table has spare room, and the daemon spills in the background. A test that needs an ID run must wait for one, or
 # pay at least 2 * TABLE sales, which cannot all succeed before a spill has finished.
@@ -34,15 +33,13 @@ def name_id(n):
 
 
 def sale(n, amount=1):
-    return Payment(name_id(n)).debit("bank", amount).credit("alice", amount)
+    return Transfer(name_id(n), "EUR").debit("bank", amount).credit("alice", amount)
 
 
-def patiently(call):
-    def attempt():
-        try:
-            return [call()]
-        except casbook.Error as error:
-            if error.code not in ("backpressure", "not_leader", "level_unavailable"):
-                raise
-
-    return until(attempt)[0]
+def pay_sales(host, numbers):
+    """Pays these sales in order, and returns their receipts once the last one is durable."""
+    *first, last = numbers
+    with host.open_client("memory") as client:
+        receipts = [client.pay(sale(n)) for n in first]
+    with host.open_client() as client:
+        return [*receipts, client.pay(sale(last))]

@@ -1,33 +1,32 @@
-"""A thread that pays through one attachment while a test changes the book under it."""
+"""A thread that pays through one client while a test changes the book under it."""
 import collections
 import threading
 
-from casbook import Book, Error, Level, Payment
+from casbook import Error, Transfer
 from scene import Host, until
 
 
 class SteadyPayer(threading.Thread):
-    """Pays 0.01 from bank to `to`, and repeats a payment until it has a receipt. It never attaches again."""
+    """Pays 0.01 from bank to `to`. `errors` counts the errors that the client's own retries have not hidden."""
 
-    def __init__(self, host: Host, to: str = "alice", level: Level = Level.DURABLE) -> None:
+    def __init__(self, host: Host, to: str = "alice", level: str = "durable") -> None:
         super().__init__(daemon=True)
-        self.book = Book.attach(host.book, host.shm)
+        self.client = host.open_client(level)
         self.prefix = f"{host.node}-{to}"
         self.to = to
-        self.level = level
         self.paid = 0
         self.errors: collections.Counter[str] = collections.Counter()
         self.must_stop = threading.Event()
         host.scene.addCleanup(self.close)
         self.start()
 
-    def payment(self, number: int) -> Payment:
-        return Payment(f"{self.prefix}-{number}").debit("bank", 1).credit(self.to, 1)
+    def payment(self, number: int) -> Transfer:
+        return Transfer(f"{self.prefix}-{number}", "EUR").debit("bank", 1).credit(self.to, 1)
 
     def run(self) -> None:
         while not self.must_stop.wait(0.002):
             try:
-                self.book.pay(self.payment(self.paid), level=self.level, timeout=30)
+                self.client.pay(self.payment(self.paid))
                 self.paid += 1
             except Error as error:
                 self.errors[error.code] += 1
@@ -44,4 +43,4 @@ class SteadyPayer(threading.Thread):
 
     def close(self) -> None:
         self.stop()
-        self.book.close()
+        self.client.close()

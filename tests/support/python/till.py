@@ -6,24 +6,24 @@ from typing import Any, Iterator
 from scene import Host, Scene
 
 import casbook
-from casbook import Book, Payment
+from casbook import Transfer
 
 
-def transfer(id: Any, amount: Any = 10, payer: Any = "alice", payee: Any = "bob", **more: Any) -> Payment:
-    return Payment(id, **more).debit(payer, amount).credit(payee, amount)
+def transfer(id: Any, amount: Any = 10, payer: Any = "alice", payee: Any = "bob") -> Transfer:
+    return Transfer(id, "EUR").debit(payer, amount).credit(payee, amount)
 
 
 class Till(Scene):
     def setUp(self) -> None:
         super().setUp()
         self.host = Host(self)
-        self.book = Book.create("till", self.host.shm, payments=20000, sessions=16, records=256)
-        self.addCleanup(self.book.close)
-        self.book.open_ledger("EUR", 2)
-        self.book.open_account("bank", "EUR")
-        self.book.open_account("alice", "EUR", min_available=0)
-        self.book.open_account("bob", "EUR", min_available=0, max_available=5000, code=7)
-        self.book.pay(transfer("funds", 100, "bank", "alice"))
+        self.host.run("create till --payments 20000 --sessions 16 --records 256")
+        self.client = self.enterContext(self.host.open_client("memory"))
+        self.client.open_ledger("EUR", 2)
+        self.client.open_account("bank", "EUR", min_available=None)
+        self.client.open_account("alice", "EUR")
+        self.client.open_account("bob", "EUR", max_available=5000, code=7)
+        self.client.pay(transfer("funds", 100, "bank", "alice"))
 
     @contextlib.contextmanager
     def refused(self, code: str, words: str = "", **fields: object) -> Iterator[None]:
@@ -35,4 +35,5 @@ class Till(Scene):
         self.assertEqual({name: getattr(error, name) for name in fields}, fields)
 
     def funds(self, account: str) -> tuple[int, int]:
-        return self.book.balance(account)[:2]
+        view = self.client.read_account(account)
+        return view.available, view.held

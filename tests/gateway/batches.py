@@ -5,9 +5,8 @@ from typing import Any
 from cases import BookCase, Case, GroupCase, Host, ask_once, payment
 from groups import ALICE, BANK, BOB, SHOP, ClusterCase
 from harness.wire import Refusal, encode, fields
+from many_requests import import_accounts
 from scene import until
-
-import casbook
 
 
 def batch(*payments: str) -> str:
@@ -20,6 +19,10 @@ def outcomes(reply: Any) -> list[str]:
     return [result.split()[1 if isinstance(result, Refusal) else 0] for result in reply]
 
 
+def read_balances(host: Host) -> dict[str, str]:
+    return {account["account"]: account["available"] for account in host.ask("account list b")}
+
+
 class ManyAccounts(Case):
     def test_more_accounts_than_the_gateway_remembers_get_their_own_amounts(self) -> None:
         host = Host(self)
@@ -27,15 +30,14 @@ class ManyAccounts(Case):
         host.open_accounts()
         wire = host.start_gateway().connect()
         numbers = range(1, 132_001)  # more than the slots of its cache
-        with casbook.Book.attach("b", host.shm) as book:
-            for n in numbers:
-                book.open_account(f"a{n}", "EUR")
-            for turn, payees in ("x", numbers), ("y", numbers[::100]):
-                for first in range(0, len(payees), 250):
-                    reply = wire(batch(*(f"{turn}{n} bank a{n} {n}" for n in payees[first:first + 250])))
-                    self.assertEqual(set(outcomes(reply)), {"paid"})
-            for n in numbers:
-                self.assertEqual(book.balance(f"a{n}").available, n * (200 if n % 100 == 1 else 100))
+        import_accounts(host, (f"a{n}" for n in numbers))
+        for turn, payees in ("x", numbers), ("y", numbers[::100]):
+            for first in range(0, len(payees), 250):
+                reply = wire(batch(*(f"{turn}{n} bank a{n} {n}" for n in payees[first:first + 250])))
+                self.assertEqual(set(outcomes(reply)), {"paid"})
+        balances = read_balances(host)
+        for n in numbers:
+            self.assertEqual(balances[f"a{n}"], f"{2 * n if n % 100 == 1 else n}.00")
 
 
 class Results(BookCase):
@@ -56,16 +58,14 @@ class Results(BookCase):
         self.assertEqual(outcomes(self.redis(batch("d bank carol 1"))), ["paid"])
 
     def test_every_account_of_the_largest_batch_gets_its_own_amount(self) -> None:
-        with casbook.Book.attach("b", self.host.shm) as book:
-            for n in range(1, 1001):
-                book.open_account(f"account-{n}", "EUR")
-            for turn in "ab":  # the second turn finds most accounts in the gateway's cache
-                for first in range(1, 1001, 255):
-                    numbers = range(first, min(first + 255, 1001))
-                    reply = self.redis(batch(*(f"{turn}{n} bank account-{n} {n}" for n in numbers)))
-                    self.assertEqual(outcomes(reply), ["paid"] * len(numbers))
-            self.assertEqual([book.balance(f"account-{n}").available for n in range(1, 1001)],
-                             [200 * n for n in range(1, 1001)])
+        import_accounts(self.host, (f"account-{n}" for n in range(1, 1001)))
+        for turn in "ab":  # the second turn finds most accounts in the gateway's cache
+            for first in range(1, 1001, 255):
+                numbers = range(first, min(first + 255, 1001))
+                reply = self.redis(batch(*(f"{turn}{n} bank account-{n} {n}" for n in numbers)))
+                self.assertEqual(outcomes(reply), ["paid"] * len(numbers))
+        balances = read_balances(self.host)
+        self.assertEqual([balances[f"account-{n}"] for n in range(1, 1001)], [f"{2 * n}.00" for n in range(1, 1001)])
 
     def test_a_malformed_batch_pays_nothing(self) -> None:
         good = [f"{n} bank alice 1" for n in range(70)]

@@ -3,7 +3,7 @@ import json
 import os
 import socket
 
-from casbook import Book, Client
+from casbook import Client
 from cases import BookCase
 from forwarding import ForwardingCase, ForwardingHost
 from owned_locks import FOREVER, join_line
@@ -38,7 +38,7 @@ class Holders(BookCase):
             self.redis("CASBOOK.UNLOCK payouts next")
 
     def test_the_book_names_a_process_whose_value_does_not(self):
-        with Book.attach("b", self.host.shm) as book, book.lease("job", ttl=600):
+        with self.host.open_client() as client, client.lease("job", ttl=600, value="nightly"):
             self.assertEqual(list_leases(self.host, "host", "pid"), [[socket.gethostname(), os.getpid()]])
             self.assertEqual(list_leases(url_of(self.gateway), "host", "pid"), [[None, os.getpid()]])
 

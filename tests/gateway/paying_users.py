@@ -9,8 +9,6 @@ from harness.wire import fields
 from holding_quotas import log_in
 from scene import until
 
-import casbook
-
 LONGEST = "u" * 64
 # Each record of the account alice, as (kind, ID).
 RECORDS = [("payment", "plain"), ("payment", "b1"), ("payment", "b2"), ("payment", "l1"), ("payment", "l2"),
@@ -61,8 +59,8 @@ class OneHost(BookCase):
         exported = csv.DictReader(self.host.casbook("payment search b --csv").splitlines())
         self.assertEqual([(row["payment_kind"], row["payment_id"], row["user"]) for row in exported],
                          [*made_by("till"), ("payment", "local", "")])
-        with casbook.Book.observe("b", self.host.shm) as book:
-            self.assertEqual([book.find_payment(id).user for id in ("l2", "local")], ["till", ""])
+        with self.host.open_client() as client:
+            self.assertEqual([client.find_payment(id).user for id in ("l2", "local")], ["till", ""])
         lines = [json.loads(line) for line in self.host.casbook("feed b --to - --once").splitlines()]
         self.assertEqual({line["made_by"] for line in lines if "made_by" in line and line["id"] != "local"}, {"till"})
         self.assertEqual([line["ended_by"] for line in lines if "ended_by" in line], ["till", "till"])

@@ -7,7 +7,7 @@ from cases import BookCase, Case, GroupCase, Host, payment
 from harness.wire import encode, fields
 from scene import until
 
-from casbook import Book, Payment
+from casbook import Transfer
 
 
 def read_page(reply):
@@ -36,8 +36,8 @@ class OneHost(BookCase):
     def test_follow_delivers_executed_payments_and_never_splits_a_list(self):
         self.redis(payment("paid"))
         self.redis(payment("refused", "9", "alice", "bank"))
-        with Book.attach("b", self.host.shm) as book:
-            book.pay_linked([Payment(id).debit("bank", 1).credit("shop", 1) for id in ("one", "two")])
+        with self.host.open_client() as client:
+            client.pay_linked([Transfer(id, "EUR").debit("bank", 1).credit("shop", 1) for id in ("one", "two")])
         self.redis("CASBOOK.HOLD held EUR DEBIT bank 5 TTL forever")
         self.redis("CASBOOK.CAPTURE taken EUR OF held DEBIT bank 5 CREDIT alice 5")
         self.redis("CASBOOK.REFUND back EUR OF taken")

@@ -9,6 +9,8 @@ add_executable(stuck_subscriber stuck_subscriber.cc)
 target_link_libraries(stuck_subscriber PRIVATE casbook_shared)
 add_executable(resized_holder resized_holder.cc)
 target_link_libraries(resized_holder PRIVATE casbook_shared)
+add_executable(session_calls session_calls.cc)
+target_link_libraries(session_calls PRIVATE casbook_shared)
 
 # Tests compile these as a user would. The target only shows them to the linter.
 file(GLOB examples CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/engine/examples/*.cc)

@@ -6,11 +6,11 @@ import shutil
 from pathlib import Path
 
 from recorded_metrics import RULES, Recording, read_metric
-from scene import (BUILD, LARGE_PAYMENT, Etcd, Group, Host, Scene, flip_bit, issue_certificate, main, need,
-                   open_accounts, pay_from_flipped_balance, payment, run, until)
+from scene import (BUILD, LARGE_PAYMENT, Etcd, Group, Host, Scene, find_obstacle, flip_bit, issue_certificate, main,
+                   need, open_accounts, pay_from_flipped_balance, payment, run, until)
 from terms import skip_to_term
 
-from casbook import Book, Level, Payment, Refused
+from casbook import Transfer, Unresolved
 
 
 class AlertScene(Scene):
@@ -27,13 +27,12 @@ class AlertScene(Scene):
 
     def pay_many(self, host, count):
         """Returns the code of the first refusal, or None."""
-        with Book.attach("till", host.shm) as book:
+        with host.open_client("memory", timeout=0.2) as client:
             try:
                 for id in itertools.islice(self.ids, count):
-                    order = Payment(str(id), reference="x" * 140).debit("bank", 1).credit("bob", 1)
-                    book.pay(order, level=Level.MEMORY)
-            except Refused as refusal:
-                return refusal.code
+                    client.pay(Transfer(str(id), "EUR").describe("x" * 140).debit("bank", 1).credit("bob", 1))
+            except Unresolved as refusal:
+                return find_obstacle(refusal)
         return None
 
 

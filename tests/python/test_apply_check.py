@@ -5,7 +5,7 @@ import random
 from payment_files import proposed_words
 from scene import Host, Scene, main, until
 
-from casbook import Book, Payment
+from casbook import Transfer
 
 HEADER = "payment_id,debit_account,credit_account,amount,ledger,payment_kind,related_id,hold_ttl,link_id,postings"
 USUAL = ["bank", "alice", "bob", "capped"]
@@ -77,22 +77,24 @@ class Rows:
 class Check(Scene):
     def open_book(self):
         self.host = Host(self)
-        self.book = Book.create("till", self.host.shm, accounts=16, payments=20000, sessions=8, holds=2000,
-                                records=8192)
-        self.addCleanup(self.book.close)
-        self.book.open_ledger("PTS", 0)
-        self.book.open_ledger("USD", 0)
-        self.book.open_account("dollars", "USD")
+        self.host.run("create till --accounts 16 --payments 20000 --sessions 8 --holds 2000 --records 8192")
+        client = self.client = self.enterContext(self.host.open_client("memory"))
+        client.open_ledger("PTS", 0)
+        client.open_ledger("USD", 0)
+        client.open_account("dollars", "USD", min_available=None)
         for name in "bank", "no-debits", "no-credits", "closed", "vault", "mint":
-            self.book.open_account(name, "PTS")
+            client.open_account(name, "PTS", min_available=None)
         for name, most in ("alice", None), ("bob", None), ("capped", 100):
-            self.book.open_account(name, "PTS", min_available=0, max_available=most)
-            self.book.pay(Payment("for " + name).debit("bank", 100).credit(name, 100))
-        self.book.pay(Payment("for vault").debit("mint", HUGE).credit("vault", HUGE))
-        self.book.hold(Payment("in vault").debit("vault", HUGE), 3600)
-        self.book.freeze("no-debits", credits=False)
-        self.book.freeze("no-credits", debits=False)
-        self.book.close_account("closed")
+            client.open_account(name, "PTS", max_available=most)
+            client.pay(Transfer("for " + name, "PTS").debit("bank", 100).credit(name, 100))
+        client.pay(Transfer("for vault", "PTS").debit("mint", HUGE).credit("vault", HUGE))
+        client.pay(Transfer.hold("in vault", "PTS", 3600).debit("vault", HUGE))
+        client.change_account("no-debits", frozen="debits")
+        client.change_account("no-credits", frozen="credits")
+        client.close_account("closed")
+
+    def read_position(self):
+        return self.host.ask("status till")[0]["position"]
 
     def outcome(self, option, counts):
         rejects = self.folder / "rejects.csv"
@@ -104,11 +106,11 @@ class Check(Scene):
     def compare(self, rows):
         """Returns the reason of each line that was not paid."""
         (self.folder / "rows.csv").write_text("\n".join([HEADER, *rows]) + "\n")
-        position = self.book.position
+        position = self.read_position()
         unconfirmed = self.host.run(f"apply till {self.folder}/rows.csv --check", None)
         accept = " ".join(proposed_words(unconfirmed.stderr)[-2:]) if unconfirmed.returncode == 2 else ""
         said, said_counts = self.outcome(f"--check {accept}", ["would_execute", "would_replay", "would_refuse", "rejected"])
-        self.assertEqual(self.book.position, position)
+        self.assertEqual(self.read_position(), position)
         did, did_counts = self.outcome(accept, ["executed", "replayed", "refused", "rejected"])
         for line, row in enumerate(rows, 2):
             self.assertEqual(said.get(str(line)), did.get(str(line)), f"line {line}: {row}")
@@ -137,7 +139,7 @@ class Check(Scene):
                 for name in "alice", "capped":
                     for n in range(3):
                         rows.holds.append((f"{name}{n}", name))
-                        self.book.hold(Payment(f"{name}{n}").debit(name, 30), 0.05)
+                        self.client.pay(Transfer.hold(f"{name}{n}", "PTS", 0.05).debit(name, 30))
                 until(lambda: all(hold["remaining_seconds"] <= 0 for hold in self.host.ask("hold list till")
                                   if hold["hold"] != "in vault"))
                 self.compare(rows.take(80))

@@ -5,10 +5,9 @@ import shutil
 import signal
 
 from scene import Scene, flip_bit_at, main, mark_time, need, open_accounts, run, until
-from small_table import TABLE, SmallHost, name_id, patiently, sale
+from small_table import TABLE, SmallHost, name_id, pay_sales, sale
 
-import casbook
-from casbook import Book, Level, Payment, Request
+from casbook import Error, Transfer
 from harness.wire import Wire, fields
 
 
@@ -20,13 +19,9 @@ class Archive(Scene):
         self.positions = []
         open_accounts(self.host.start())
 
-    def attach(self):
-        return Book.attach("till", self.host.shm)
-
     def archive_sales(self, count):
-        with self.attach() as book:
-            for n in range(len(self.positions), len(self.positions) + count):
-                self.positions.append(patiently(lambda: book.pay(sale(n), level=Level.MEMORY)).position)
+        first = len(self.positions)
+        self.positions += [receipt.position for receipt in pay_sales(self.host, range(first, first + count))]
         self.host.run("checkpoint till")
 
     def leave_only_the_archive(self):
@@ -111,8 +106,8 @@ class Archive(Scene):
     def test_a_damaged_checkpoint_does_not_give_records_the_layout_from_before_a_resize(self):
         self.archive_sales(2)
         self.host.run("resize till --ledgers 50")
-        with self.attach() as book:
-            book.pay(sale(2))
+        with self.host.open_client() as client:
+            client.pay(sale(2))
         self.host.reboot().daemon.end()
         for checkpoint in self.host.journal.glob("checkpoint-*"):
             flip_bit_at(checkpoint, 100)
@@ -221,8 +216,8 @@ class Archive(Scene):
     def test_a_drop_is_refused_or_only_described_unless_it_is_safe_and_confirmed(self):
         self.archive_sales(3)
         early = mark_time()
-        with self.attach() as book:
-            book.pay(Request.hold(Payment("stay").debit("bank", 5), 3600))
+        with self.host.open_client() as client:
+            client.pay(Transfer.hold("stay", "EUR", 3600).debit("bank", 5))
         drop = "journal drop-history till --before"
         self.assertIn("stay", self.host.run(f"{drop} {mark_time()} --yes", 2).stderr)
         self.assertIn("in the past", self.host.run(f"{drop} 2100-01-01 --yes", 2).stderr)
@@ -232,12 +227,12 @@ class Archive(Scene):
 
     def test_dropped_ids_stay_protected_and_are_repaired(self):
         self.archive_sales(2 * TABLE)
-        with self.attach() as book:
-            book.pay(Request.hold(Payment("stay").debit("bank", 5), 3600))
-            book.refund(name_id(0), Payment("back"))
+        with self.host.open_client() as client:
+            client.pay(Transfer.hold("stay", "EUR", 3600).debit("bank", 5))
+            client.pay(Transfer.refund("back", "EUR", name_id(0)))
             before = mark_time()
             self.archive_sales(TABLE)
-            book.pay(Request.capture("stay", Payment("night").debit("bank", 5).credit("bob", 5)))
+            client.pay(Transfer.capture("night", "EUR", "stay").debit("bank", 5).credit("bob", 5))
         self.archive_sales(TABLE)
         drop = f"journal drop-history till --before {before} --yes"
         last_lsn = self.host.ask(drop)[0]["last_lsn"]
@@ -262,11 +257,11 @@ class Archive(Scene):
         self.host.daemon.end(signal.SIGTERM)
         shutil.rmtree(self.host.runs)
         self.host.reboot().daemon.await_words("ids_repaired")
-        with self.attach() as book:
-            again = [book.pay(sale(n), level=Level.MEMORY).position for n in range(len(self.positions))]
+        with self.host.open_client() as client:
+            again = [client.pay(sale(n)).position for n in range(len(self.positions))]
             self.assertTrue(again == self.positions)
-            self.assertEqual(book.lookup_hold("stay").captured, 5)
-            self.assertRaises(casbook.Error, book.refund, name_id(0), Payment("back-again"))
+            self.assertEqual(client.read_hold("stay").captured, 5)
+            self.assertRaises(Error, client.pay, Transfer.refund("back-again", "EUR", name_id(0)))
         self.host.run("audit till")
 
 

@@ -3,8 +3,7 @@ import struct
 
 from scene import Group, Host, Scene, main, open_accounts, payment, run, until
 
-import casbook
-from casbook import Book, Payment
+from casbook import Transfer
 
 BOOT_STAMP = 480
 
@@ -37,9 +36,9 @@ class DiskHost(Host):
 
     def pay_all(self, count):
         """Returns how many of the payments were new."""
-        with Book.attach("till", self.shm) as book:
-            orders = [Payment(f"order-{n}").debit("bank", 1001).credit("alice", 1001) for n in range(count)]
-            return sum(not casbook.retrying(lambda: book.pay(order)).replayed for order in orders)
+        with self.open_client() as client:
+            orders = [Transfer(f"order-{n}", "EUR").debit("bank", 1001).credit("alice", 1001) for n in range(count)]
+            return sum(not client.pay(order).replayed for order in orders)
 
     def balance(self):
         return self.ask("balance till alice", None)[0].get("available")

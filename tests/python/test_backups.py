@@ -7,9 +7,7 @@ from pathlib import Path
 
 from mishaps import note_time
 from scene import BUILD, Group, Host, Scene, flip_bit_at, main, need, open_accounts, payment, run, until
-from small_table import TABLE, SmallHost, patiently, sale
-
-from casbook import Book, Level
+from small_table import TABLE, SmallHost, pay_sales, sale
 
 
 def stamp_files(directory: Path) -> dict[Path, int]:
@@ -28,10 +26,8 @@ class Backups(Scene):
         return host
 
     def pay(self, host: Host, count: int) -> None:
-        with Book.attach("till", host.shm) as book:
-            for left in reversed(range(count)):
-                patiently(lambda: book.pay(sale(self.paid), level=Level.MEMORY if left else Level.BEST, timeout=30))
-                self.paid += 1
+        pay_sales(host, range(self.paid, self.paid + count))
+        self.paid += count
 
     def note_moment(self) -> tuple[str, int]:
         """Returns the option that restores the present, and the number of payments so far."""
@@ -39,10 +35,10 @@ class Backups(Scene):
 
     def expect_payments(self, host: Host, count: int) -> None:
         """The book must remember the IDs of exactly the first `count` payments."""
-        with Book.attach("till", host.shm) as book:
-            self.assertEqual(book.balance("alice").available, count)
+        with host.open_client("memory") as client:
+            self.assertEqual(client.read_account("alice").available, count)
             for n in *range(0, count, 7), *range(count - 10, count + 10):
-                self.assertEqual(patiently(lambda: book.pay(sale(n), level=Level.MEMORY)).replayed, n < count, n)
+                self.assertEqual(client.pay(sale(n)).replayed, n < count, n)
 
     def expect_restored(self, source: Path, options: str = "", count: int | None = None) -> str:
         """Returns the warnings."""
@@ -278,8 +274,8 @@ class Backups(Scene):
                        BUILD / "casbook", "restore", self.backup, "--replace", host.config, "--drop-after", "0",
                        env=host.env, code=None)
             self.assertIn(done.returncode, (0, -9), done.stderr)
-            with Book.attach("till", host.start().shm) as book:
-                self.assertEqual(book.balance("alice").available, self.paid if done.returncode else 30)
+            with host.start().open_client() as client:
+                self.assertEqual(client.read_account("alice").available, self.paid if done.returncode else 30)
             return bool(done.returncode)
 
         self.assertTrue(is_killed_at("renameat2", 1))

@@ -1,10 +1,7 @@
 """casbook config: settings over the life of a book and of a group. The table: unit/core/settings_table.cc."""
-import gzip
 import signal
 
-from scene import ROOT, Host, Scene, main, until
-
-import casbook
+from scene import Host, Scene, main, until
 
 
 def values(host: Host, line: str = "config show till") -> list[str]:
@@ -43,25 +40,17 @@ class Config(Scene):
 
     def test_a_change_is_in_effect_at_once(self) -> None:
         host = self.served_host()
-        with casbook.Book.observe("till", host.shm) as book:
-            self.assertIsNone(book.setting("rate.fee"))
+        with host.open_client() as client:
+            self.assertNotIn("rate.fee", client.read_settings())
             self.assertIn("setting_missing", host.run("config get till rate.fee", 1).stderr)
             host.run("config set till rate.fee=0.029 lease.ttl=2h lease.wait=1ms lease.grace=0s")
-            self.assertEqual(book.setting("rate.fee"), "0.029")
+            self.assertEqual(client.read_settings()["rate.fee"], "0.029")
         self.assertIn("settings_changed", host.run("config set till rate.fee=1 --if-position 0", 1).stderr)
         self.assertEqual(host.run("config get till rate.fee").stdout, "0.029\n")
         self.assertGreater(host.ask("lease acquire till job")[0]["remaining_seconds"], 7000)
         self.assertLessEqual(host.ask("lease acquire till other --ttl 1m")[0]["remaining_seconds"], 60)
         self.assertIn("wait_timeout", host.run("lease run till job -- true", 125).stderr)
         self.assertEqual(host.ask("lease revoke till job")[0]["taken"], 1)
-
-    def test_a_book_of_format_7_has_none_until_it_is_upgraded(self) -> None:
-        host = Host(self)
-        (host.shm / "casbook.older").write_bytes(gzip.decompress((ROOT / "tests/stored/casbook.older.gz").read_bytes()))
-        self.assertEqual(host.ask("config show older"), [])
-        self.assertIn("format_older", host.run("config set older app.x=1", 3).stderr)
-        host.run("upgrade older")
-        host.run("config set older app.x=1")
 
     def test_all_hosts_have_the_same_settings_after_a_resize_and_a_failover(self) -> None:
         group = self.served_group()

@@ -13,7 +13,7 @@ from manual import EXAMPLE_BOOK, is_shown_by, read_blocks
 from scene import Host, Process, Scene, main, need, open_accounts, payment, run, until
 from stores import Postgres, Redis
 
-from casbook import Book, Level, Payment, Refused, retrying
+from casbook import Declined, Transfer
 from harness.wire import Wire
 
 # Accounts whose balance is not the sum of their postings, or whose holds are not what is held.
@@ -22,11 +22,13 @@ UNEXPLAINED = """SELECT account FROM balances b WHERE
   held <> (SELECT coalesce(sum(amount), 0) FROM holds WHERE account = b.account AND state = 'open')"""
 
 
-def pay_cents(host: Host, ids: range, level: Level = Level.MEMORY) -> None:
-    with Book.attach("till", host.shm) as book:
+def pay_cents(host: Host, ids: range, level: str = "memory") -> None:
+    with host.open_client(level) as client:
         for id in ids:
-            retrying(lambda: book.pay(Payment(str(id)).debit("bank", 1).credit("alice", 1), level=level))
-        book.wait(book.position, timeout=60)
+            client.pay(Transfer(str(id), "EUR").debit("bank", 1).credit("alice", 1))
+    if hasattr(host, "daemon"):
+        with host.open_client() as client:
+            client.read_account("alice")  # It waits until the payments are durable.
 
 
 def unserved_host(scene: Scene) -> Host:
@@ -67,20 +69,20 @@ class ToPostgres(Scene):
 
     def test_each_kind_of_record_is_in_its_table(self) -> None:
         host, hold = unserved_host(self), "0a1b2c3d-0000-4000-8000-00000000abcd"
-        book = Book.attach("till", host.shm)
+        client = self.enterContext(host.open_client("memory"))
         for odd in "\udce4", "\\xe4", "ä'; --":
-            book.open_account(odd, "EUR")
-        book.pay(Payment("in", reference='"a"\t\\', user_data=2**64).debit("bank", 2**62).credit("alice", 2**62))
+            client.open_account(odd, "EUR")
+        client.pay(Transfer("in", "EUR").describe('"a"\t\\', user_data=2**64).debit("bank", 2**62).credit("alice", 2**62))
         for id, ttl in (hold, 3600), ("voided", 3600), ("open", math.inf), ("due", 0.001):
-            book.hold(Payment(id).debit("alice", 500), ttl)
+            client.pay(Transfer.hold(id, "EUR", ttl).debit("alice", 500))
         host.run(self.feed + " --once")
-        book.capture(hold.replace("-", ""), Payment("sale").credit("bob", 300).debit("alice", 300))
-        book.void("voided")
-        until(lambda: host.run("hold expire till") and book.lookup_hold("due").state == "expired")
-        book.refund("sale", Payment("back"), 100)
-        book.pay_linked([Payment(id).debit("bob", 1).credit("\udce4", 1) for id in ("l1", "l2")])
-        self.assertRaises(Refused, book.pay, Payment("refused").debit("bob", 999).credit("bank", 999))
-        book.freeze("bob", credits=False)
+        client.pay(Transfer.capture("sale", "EUR", hold.replace("-", "")).credit("bob", 300).debit("alice", 300))
+        client.pay(Transfer.void_hold("voided"))
+        until(lambda: host.run("hold expire till") and client.read_hold("due").state == "expired")
+        client.pay(Transfer.refund("back", "EUR", "sale", amount=100))
+        client.pay_linked([Transfer(id, "EUR").debit("bob", 1).credit("\udce4", 1) for id in ("l1", "l2")])
+        self.assertRaises(Declined, client.pay, Transfer("refused", "EUR").debit("bob", 999).credit("bank", 999))
+        client.change_account("bob", frozen="debits")
         self.sql("""DROP VIEW statements; ALTER TABLE feed DROP incarnation;
                     ALTER TABLE payments DROP made_by, DROP counterparty; ALTER TABLE postings DROP remote;
                     ALTER TABLE holds DROP made_by, DROP ended_by; UPDATE feed SET version = 1""")
@@ -164,19 +166,19 @@ class ToPostgres(Scene):
 
     def test_records_lost_from_the_journal_yield_a_gap_and_a_snapshot(self) -> None:
         host = self.served_host()
-        book = Book.attach("till", host.shm)
+        client = self.enterContext(host.open_client(timeout=60))
         for id in "stays" * 25, "ends in the gap", "ends later":  # a long ID takes cells that are not holds
-            book.hold(Payment(id).debit("bank", 5), 3600, timeout=60)
+            client.pay(Transfer.hold(id, "EUR", 3600).debit("bank", 5))
         host.run(self.feed + " --once")
-        book.void("ends in the gap", timeout=60)
+        client.pay(Transfer.void_hold("ends in the gap"))
         for n in range(1100):
-            retrying(lambda: book.open_account(str(n), "EUR"))
+            client.open_account(str(n), "EUR")
         pay_cents(host, range(13900))
-        pay_cents(host, range(13900, 15000), Level.DURABLE)  # a block each, which fills the segment
+        pay_cents(host, range(13900, 15000), "durable")  # a block each, which fills the segment
         for first in 15000, 15010:
             host.run("checkpoint till")
             pay_cents(host, range(first, first + 10))
-        book.void("ends later", timeout=60)
+        client.pay(Transfer.void_hold("ends later"))
         until(lambda: "past_missing" in host.run("statement till bob --from 2001-01-01", None).stderr)
         (strict := host.spawn(self.feed + " --refuse-gaps")).await_words("past_missing")
         strict.end()

@@ -8,7 +8,7 @@ from payment_files import HEADER, FileScene, Transfer, batch, message
 from scene import BUILD, PATIENCE, Etcd, Process, main, need, until
 from small_table import SmallHost
 
-from casbook import Book, Level, Payment
+import casbook
 
 RETRY = "--retry-refused"
 CHOSEN = "--column", "payment_id=end_to_end_id"
@@ -191,8 +191,9 @@ class Orders(Served):
                 self.assertEqual(self.host.ask(f"refund till {id} --id r-{id} --amount 1")[0]["replayed"], replayed)
                 self.assertEqual(self.apply(row, "--check").counts("would_replay would_refuse"), (replayed, 0))
                 self.assertEqual(self.apply(row).counts(), (not replayed, replayed))
-                with Book.attach("till", self.host.shm) as book:
-                    self.assertEqual(book.refund(id, Payment(f"l-{id}"), amount=100, level=Level.BEST).replayed, replayed)
+                with self.host.open_client() as client:
+                    refund = casbook.Transfer.refund(f"l-{id}", "EUR", id, amount=100)
+                    self.assertEqual(client.pay(refund).replayed, replayed)
             self.assertEqual(len(self.host.ask(f"payment search till --id {id}")), 4)
         self.assertEqual(self.received(), {"alice": 4})
 

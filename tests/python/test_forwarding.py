@@ -1,4 +1,5 @@
 """Every host of a cluster takes every call, and a change of leader stays invisible."""
+import asyncio
 import itertools
 import os
 import signal
@@ -11,34 +12,32 @@ import urllib.error
 from concurrent.futures import ThreadPoolExecutor
 
 from any_host import TIMEOUT, AnyHostScene, sale
-from scene import Process, main, payment, until
+from many_requests import open_async_client, pay_together
+from scene import Process, find_obstacle, main, payment, until
 
 import casbook
-from casbook import Level, Payment
+from casbook import Transfer
 
 
 class Payers:
-    """Pays on each of these books until it is stopped, singly and in batches, and reads its own writes."""
+    """Pays on each of these hosts until it is stopped, singly and in batches."""
 
-    def __init__(self, books):
-        self.paid = [0] * len(books)
+    def __init__(self, hosts):
+        self.paid = [0] * len(hosts)
         self.errors = []
         self.is_stopped = False
-        self.threads = [threading.Thread(target=self.pay, args=pair) for pair in enumerate(books)]
+        self.threads = [threading.Thread(target=asyncio.run, args=[self.pay(*pair)]) for pair in enumerate(hosts)]
         for thread in self.threads:
             thread.start()
 
-    def pay(self, index, book):
+    async def pay(self, index, host):
         try:
-            for turn in itertools.takewhile(lambda _: not self.is_stopped, itertools.count()):
-                names = [f"{index}-{turn}-{n}" for n in range(1 if turn % 2 else 20)]
-                if len(names) == 1:
-                    receipts = [book.pay(sale(names[0]), timeout=TIMEOUT)]
-                else:
-                    receipts = book.pay_batch([sale(name) for name in names], timeout=TIMEOUT)
-                self.errors += [receipt for receipt in receipts if isinstance(receipt, casbook.Error)]
-                self.paid[index] += len(names)
-                time.sleep(0.002)
+            async with open_async_client(host, timeout=TIMEOUT) as client:
+                for turn in itertools.takewhile(lambda _: not self.is_stopped, itertools.count()):
+                    names = [f"{index}-{turn}-{n}" for n in range(1 if turn % 2 else 20)]
+                    await asyncio.gather(*(client.pay(sale(name)) for name in names))
+                    self.paid[index] += len(names)
+                    await asyncio.sleep(0.002)
         except casbook.Error as error:
             self.errors.append(error)
 
@@ -54,33 +53,35 @@ class Payers:
 
 class Calls(AnyHostScene):
     def test_a_follower_does_what_the_leader_does_and_reads_its_own_writes(self):
-        book = self.attach(self.hosts.follower())
-        book.open_ledger("USD", 2)
-        book.open_account("till-1", "EUR", min_available=0)
+        follower = self.hosts.follower()
+        client = self.open_client(follower)
+        client.open_ledger("USD", 2)
+        client.open_account("till-1", "EUR")
         long_id = "order:" + "x" * 100
-        invoice = Payment(long_id, reference="invoice 7").debit("bank", 1000).credit("till-1", 1000)
-        receipt = book.pay(invoice)
-        self.assertEqual((receipt.replayed, book.balance("till-1").available), (False, 1000))
-        self.assertEqual(book.lookup(long_id).reference, "invoice 7")
-        self.assertEqual(book.pay(invoice).position, receipt.position)
-        self.assert_code("payment_conflict", book.pay, sale(long_id, 1))
-        self.assert_code("insufficient_available", book.pay, Payment("x").debit("bob", 1).credit("bank", 1))
-        book.pay(sale("at-memory"), level=Level.MEMORY)
-        book.hold(Payment("h1").debit("till-1", 300), 60)
-        book.hold(Payment("h2").debit("till-1", 100), 60)
-        self.assertEqual(book.balance("till-1").held, 400)
-        book.capture("h1", Payment("c1").debit("till-1", 200).credit("bob", 200))
-        book.void("h2")
-        book.refund("c1", Payment("r1"), 50)
-        book.pay_linked([sale("l1", 5, "bob"), Payment("l2").debit("bob", 155).credit("till-1", 155)])
-        self.assertEqual([(each.available, each.held) for each in book.balances("till-1", "bob")], [(1005, 0), (0, 0)])
-        results = book.pay_batch([sale(n, 1) for n in range(700)] + [sale(0, 2)])
-        self.assertEqual([result.position for result in results[:700]], sorted({r.position for r in results[:700]}))
-        self.assertEqual((results[700].code, book.balance("alice").available), ("payment_conflict", 800))
-        book.freeze("alice")
-        self.assert_code("account_frozen", book.pay, sale("frozen"))
-        book.close_account("bob")
-        self.assertTrue(book.account("bob").closed)
+        invoice = Transfer(long_id, "EUR").describe("invoice 7").debit("bank", 1000).credit("till-1", 1000)
+        receipt = client.pay(invoice)
+        self.assertEqual((receipt.replayed, client.read_account("till-1").available), (False, 1000))
+        self.assertEqual(client.find_payment(long_id).reference, "invoice 7")
+        self.assertEqual(client.pay(invoice).position, receipt.position)
+        self.assert_code("payment_conflict", client.pay, sale(long_id, 1))
+        self.assert_code("insufficient_available", client.pay, Transfer("x", "EUR").debit("bob", 1).credit("bank", 1))
+        self.open_client(follower, "memory").pay(sale("at-memory"))
+        client.pay(Transfer.hold("h1", "EUR", 60).debit("till-1", 300))
+        client.pay(Transfer.hold("h2", "EUR", 60).debit("till-1", 100))
+        self.assertEqual(client.read_account("till-1").held, 400)
+        client.pay(Transfer.capture("c1", "EUR", "h1").debit("till-1", 200).credit("bob", 200))
+        client.pay(Transfer.void_hold("h2"))
+        client.pay(Transfer.refund("r1", "EUR", "c1", amount=50))
+        client.pay_linked([sale("l1", 5, "bob"), Transfer("l2", "EUR").debit("bob", 155).credit("till-1", 155)])
+        self.assertEqual([(each.available, each.held) for each in map(client.read_account, ("till-1", "bob"))],
+                         [(1005, 0), (0, 0)])
+        *receipts, conflict = pay_together(follower, [*(sale(n, 1) for n in range(700)), sale("l1", 2)], timeout=TIMEOUT)
+        self.assertEqual(len({receipt.position for receipt in receipts}), 700)
+        self.assertEqual((conflict.code, client.read_account("alice").available), ("payment_conflict", 800))
+        client.change_account("alice", frozen="both")
+        self.assert_code("account_frozen", client.pay, sale("frozen"))
+        client.close_account("bob")
+        self.assertTrue(client.read_account("bob").closed)
 
     def test_the_command_and_apply_work_on_a_follower(self):
         first, second = self.followers()
@@ -99,28 +100,30 @@ class Calls(AnyHostScene):
         self.expect_balance_everywhere("bob", "3000.00")
 
     def test_a_read_on_a_follower_includes_what_another_host_has_acknowledged(self):
-        payer, reader = self.attach(self.hosts.leader()), self.attach(self.hosts.follower())
+        payer, reader = self.open_client(self.hosts.leader()), self.open_client(self.hosts.follower(), "memory")
         for count in range(1, 200):
-            position = payer.pay(sale(count, 1), level=Level.QUORUM, timeout=TIMEOUT).position
-            self.assertGreaterEqual(reader.confirm_read(timeout=TIMEOUT), position)
-            self.assertEqual(reader.balance("alice").available, count)
+            payer.pay(sale(count, 1))
+            self.assertEqual(reader.read_account("alice").available, count)
 
     def test_a_host_without_contact_refuses_calls_and_says_how_stale_it_is(self):
         lonely, other = self.followers()
-        book = self.attach(lonely)
-        until(lambda: "stale_ms" not in lonely.ask("balance till alice --memory")[0])
+        client = self.open_client(lonely)
+
+        def read_stale_ms():
+            return lonely.ask("balance till alice --memory")[0].get("stale_ms", 0)
+
+        until(lambda: read_stale_ms() == 0)
         absent = [self.hosts.leader(), other]
         for host in absent:
             host.daemon.pause()
         began = time.monotonic()
-        self.assert_code(("wait_timeout", "not_leader"), book.confirm_read, timeout=0.2)
-        stale_ms = until(lambda: lonely.ask("balance till alice --memory")[0].get("stale_ms"))
-        self.assertGreater(stale_ms, 1000)
-        until(lambda: time.monotonic() - began - 1 < book.staleness, lambda: book.staleness)
+        self.assert_code(("wait_timeout", "not_leader"), client.read_account, "alice", timeout=0.2)
+        self.assertGreater(until(read_stale_ms), 1000)
+        until(lambda: time.monotonic() - began - 1 < read_stale_ms() / 1000, read_stale_ms)
         until(lambda: lonely.ask("cluster status till")[0]["cluster"]["leader"] == 0)
-        self.assert_code("not_leader", book.pay, sale("never"), timeout=0.2)
+        self.assert_code("not_leader", client.pay, sale("never"), timeout=0.2)
         self.assertRaises(urllib.error.HTTPError, lonely.get, "/readyz")
-        self.assert_code("not_leader", book.find_payment, "never", timeout=3)
+        self.assert_code("not_leader", client.find_payment, "never", timeout=3)
         self.assertEqual(lonely.ask("payment show till never --memory", 1)[0]["outcome"], "not_leader")
         for line in ("balance till nobody", "account show till nobody", "statement till nobody", "history till nobody",
                      "payment search till --account nobody", "hold show till never",
@@ -129,9 +132,9 @@ class Calls(AnyHostScene):
             lonely.run(line + " --timeout 100ms", 4)
         for host in absent:
             host.daemon.send_signal(signal.SIGCONT)
-        until(lambda: book.staleness == 0)
+        until(lambda: read_stale_ms() == 0)
         until(lambda: lonely.ask("balance till nobody", None)[0]["outcome"] == "account_missing")
-        self.assert_code("payment_missing", book.find_payment, "never", timeout=TIMEOUT)
+        self.assert_code("payment_missing", client.find_payment, "never")
         until(lambda: lonely.ask("payment show till never", None)[0]["outcome"] == "payment_missing")
         self.expect_balance_everywhere("alice", "0.00")
 
@@ -160,7 +163,7 @@ class Calls(AnyHostScene):
 
     def test_a_caller_that_floods_gets_backpressure_and_holds_up_nobody(self):
         follower = self.hosts.follower()
-        book = self.attach(follower)
+        client = self.open_client(follower)
         head = struct.Struct("<QQIIIHBB")
         call, answer, queue_full = 1, 3, 4
         with socket.socket(socket.AF_UNIX) as flooder, socket.socket(socket.AF_UNIX) as vandal:
@@ -170,7 +173,7 @@ class Calls(AnyHostScene):
             flooder.sendall(b"".join(head.pack(n, 0, 0, 0, 0, 0, call, 1) for n in range(1, 60001)))
             vandal.sendall(b"\xff" * 100)
             self.assertEqual(vandal.recv(1), b"")
-            book.pay(sale("beside-the-flood"), timeout=TIMEOUT)
+            client.pay(sale("beside-the-flood"))
             with flooder.makefile("rb") as answers:
                 kinds = {fields[6] for fields in head.iter_unpack(answers.read(60000 * head.size))}
         self.assertEqual(kinds, {answer, queue_full})
@@ -178,12 +181,12 @@ class Calls(AnyHostScene):
     def assert_code(self, codes, call, *arguments, **options):
         with self.assertRaises(casbook.Error) as raised:
             call(*arguments, **options)
-        self.assertIn(raised.exception.code, [codes] if isinstance(codes, str) else codes)
+        self.assertIn(find_obstacle(raised.exception), [codes] if isinstance(codes, str) else codes)
 
 
 class Failovers(AnyHostScene):
     def pay_through(self, disturbances):
-        payers = Payers([self.attach(host) for host in self.hosts])
+        payers = Payers(self.hosts)
         self.addCleanup(payers.stop)
         for disturb in disturbances:
             payers.await_progress()
@@ -213,19 +216,19 @@ class Failovers(AnyHostScene):
         steps = {"forward_before_relay": False, "forward_before_run": True, "forward_after_run": True,
                  "forward_before_reply": False}
         caller, other = self.hosts[:2]
-        book = self.attach(caller)
+        client = self.open_client(caller)
         for point, is_of_leader in steps.items():
             victim = other if is_of_leader else caller
             victim.daemon.stop()
             victim.start_with_fault(point)
             self.transfer_lead(other)
-            book.balance("alice")
-            paying = threading.Thread(target=book.pay, args=[sale(point)], kwargs={"timeout": TIMEOUT})
+            client.read_account("alice")
+            paying = threading.Thread(target=client.pay, args=[sale(point)])
             paying.start()
             self.assertEqual(victim.daemon.wait(TIMEOUT), -signal.SIGKILL, point)
             victim.start()
             paying.join()
-            self.assertEqual(book.lookup(point).id, point)
+            self.assertEqual(client.find_payment(point).id, point)
         self.expect_balance_everywhere("alice", f"{len(steps)}.00")
 
 
@@ -236,7 +239,8 @@ class Leases(AnyHostScene):
     def hold_in_process(self, host, ttl=600, then="print('holding', flush=True)"):
         """Holds a lease that is bound to the life of its process, which `lease run` does not do."""
         script = ("import casbook, os, sys, time\n"
-                  f"lease = casbook.Book.attach('till', sys.argv[1]).lease('batch', ttl={ttl}).__enter__()\n"
+                  "client = casbook.Client('till', directory=sys.argv[1])\n"
+                  f"(lease := client.lease('batch', ttl={ttl})).__enter__()\n"
                   f"{then}\n"
                   "time.sleep(600)")
         holder = Process(self, sys.executable, "-c", script, host.shm)
@@ -318,19 +322,19 @@ class LeasesOnDisk(AnyHostScene):
         """Each remote waiter has a short-lived thread, and io_uring fails a sync whose thread has ended."""
         tokens = []
 
-        def take_turns(book):
+        def take_turns(client):
             for _ in range(300):
-                with book.lease("batch", ttl=600, wait=10) as lease:
-                    tokens.append(lease.token)
+                with client.lease("batch", ttl=600, wait=10) as lease:
+                    tokens.append(lease.fence.token)
 
         with ThreadPoolExecutor() as pool:
-            list(pool.map(take_turns, [self.attach(host) for host in self.followers()]))
+            list(pool.map(take_turns, [self.open_client(host) for host in self.followers()]))
         self.assertEqual([host.daemon.count("event=stopped") for host in self.hosts], [0, 0, 0])
         self.assertEqual(len(set(tokens)), 600)
 
 
 class PreferredLeader(AnyHostScene):
-    cluster_keys = "forward = true\npreferred_leader = 3"
+    cluster_keys = "preferred_leader = 3"
 
     def test_the_lead_returns_once_the_node_has_been_healthy_for_a_while(self):
         preferred = self.hosts[2]
@@ -346,10 +350,10 @@ class PreferredLeader(AnyHostScene):
         self.transfer_lead(self.hosts[0])
         preferred.run("quarantine till on")
         until(lambda: not preferred.leads())
-        book = self.attach(self.hosts.leader())
+        client = self.open_client(self.hosts.leader())
         self.assertIn("quarantined", preferred.run(payment("here"), None).stderr)
         for number in range(70):
-            book.pay(sale(number), timeout=TIMEOUT)
+            client.pay(sale(number))
             self.assertFalse(preferred.leads())
             time.sleep(0.1)
 

@@ -9,41 +9,47 @@ import struct
 import threading
 import time
 
-from scene import Host, Scene, main, open_accounts, until
+from scene import Host, Scene, find_obstacle, main, open_accounts, until
 
 import casbook
-from casbook import Book, Level, Payment
+from casbook import Transfer
 from harness.wire import Wire, fields
 
 NOBODY = 65534
 
 
-def pay(book, id, to="alice", level=Level.BEST):
-    return book.pay(Payment(id).debit("bank", 100).credit(to, 100), level=level, timeout=30)
+def pay(client, id, to="alice"):
+    return client.pay(Transfer(id, "EUR").debit("bank", 100).credit(to, 100))
 
 
-def empty_ring(book, name, count=9000):
-    for n in range(count):
-        pay(book, f"{name}{n}", "bob", Level.BEST if n % 200 == 0 else Level.MEMORY)
-    assert not book.lookup(f"{name}0").postings
+def refund(id, of, amount=None):
+    return Transfer.refund(id, "EUR", of, amount=amount)
 
 
-def pay_sales(book, first, count):
+def empty_ring(host, name, count=9000):
+    with host.open_client("memory") as client:
+        for n in range(count - 1):
+            pay(client, f"{name}{n}", "bob")
+    with host.open_client() as client:
+        pay(client, f"{name}{count - 1}", "bob")
+    assert not host.ask(f"payment show till {name}0 --recent")[0]["record_held"]
+
+
+def pay_sales(client, first, count):
     for n in range(first, first + count):
-        pay(book, f"sale{n}")
+        pay(client, f"sale{n}")
 
 
-def list_pages(book, **options):
-    pages, cursor = [], None
-    while not pages or cursor:
-        page = book.statement("alice", cursor=cursor, **options)
-        pages.append([each.id for each in page.payments])
-        cursor = page.next
-    return pages
+def read_page(client, account="alice", **options):
+    return next(client.statement(account, **options))
 
 
-def list_ids(book, **options):
-    return sum(list_pages(book, **options), [])
+def list_pages(client, **options):
+    return [[each.id for each in page.items] for page in client.statement("alice", **options)]
+
+
+def list_ids(client, **options):
+    return sum(list_pages(client, **options), [])
 
 
 def sales(first, end):
@@ -71,45 +77,43 @@ class History(Scene):
         open_accounts(host.start())
         return host
 
-    def attach(self, host):
-        book = Book.attach("till", host.shm)
-        self.addCleanup(book.close)
-        return book
+    def open_client(self, host, level="durable"):
+        return self.enterContext(host.open_client(level))
 
     def assert_code(self, code, call, *arguments, **options):
         with self.assertRaises(casbook.Error) as caught:
             call(*arguments, **options)
-        self.assertEqual(caught.exception.code, code, caught.exception)
+        self.assertEqual(find_obstacle(caught.exception), code, caught.exception)
         return caught.exception
 
     def test_pages_cover_index_archive_journal_and_ring_in_both_directions(self):
         host = self.serve()
-        book = self.attach(host)
-        pay_sales(book, 0, 7)
-        book.pay_linked([Payment(f"sale{n}").debit("bank", 1).credit("alice", 1) for n in (7, 8, 9)])
-        empty_ring(book, "a", 17000)
+        client = self.open_client(host)
+        pay_sales(client, 0, 7)
+        client.pay_linked([Transfer(f"sale{n}", "EUR").debit("bank", 1).credit("alice", 1) for n in (7, 8, 9)])
+        empty_ring(host, "a", 17000)
         until(lambda: list((host.journal / "archive/index").glob("run-*")))
-        cursor = book.statement("alice", limit=2).next
+        cursor = read_page(client, count=2).next
         host.daemon.end(signal.SIGTERM)
         host.run("resize till --accounts 3000")
-        book = self.attach(host.start())
+        client = self.open_client(host.start())
         time.sleep(0.01)  # no other payment has the time of the next one
-        middle = pay(book, "sale10").time_ms
-        empty_ring(book, "b")
-        pay_sales(book, 11, 3)
-        self.assertEqual(list_pages(book, limit=4), [sales(0, 4), sales(4, 10), sales(10, 14), []])
-        self.assertEqual(list_ids(book, limit=3, newest_first=True), sales(0, 14)[::-1])
-        self.assertEqual(list_ids(book, from_ms=middle, limit=1), sales(10, 14))
-        self.assertEqual(list_ids(book, to_ms=middle, newest_first=True), sales(0, 10)[::-1])
-        self.assertEqual(book.statement("alice", cursor=cursor, limit=1).payments[0].id, "sale2")
-        self.assertEqual([each.id for each in book.history("alice")], sales(0, 14))
-        self.assertEqual(len(book.history("bob", limit=30000)), 26000)
-        self.assert_code("bad_argument", book.statement, "alice", cursor=cursor + (1 << 48))
-        self.assert_code("bad_argument", book.statement, "alice", from_ms=5, to_ms=5)
+        middle = pay(client, "sale10").time_ms
+        empty_ring(host, "b")
+        pay_sales(client, 11, 3)
+        self.assertEqual(list_pages(client, count=4), [sales(0, 4), sales(4, 10), sales(10, 14), []])
+        self.assertEqual(list_ids(client, count=3, newest_first=True), sales(0, 14)[::-1])
+        self.assertEqual(list_ids(client, from_ms=middle, count=1), sales(10, 14))
+        self.assertEqual(list_ids(client, to_ms=middle, newest_first=True), sales(0, 10)[::-1])
+        self.assertEqual(read_page(client, cursor=cursor, count=1).items[0].id, "sale2")
+        self.assertEqual(host.call_session("history", "alice", 0).split(), sales(0, 14))
+        self.assertEqual(len(host.call_session("history", "bob", 0).split()), 26000)
+        self.assert_code("bad_argument", read_page, client, cursor=str(int(cursor) + (1 << 48)))
+        self.assert_code("bad_argument", read_page, client, from_ms=5, to_ms=5)
 
     def test_the_gateway_pages_too(self):
         host = self.serve()
-        pay_sales(self.attach(host), 0, 3)
+        pay_sales(self.open_client(host), 0, 3)
         reboot(host)
         users = self.folder / "users"
         users.write_text("default nopass read:EUR:al\n")
@@ -126,80 +130,82 @@ class History(Scene):
 
     def test_a_payment_is_refunded_by_its_id_after_a_reboot_and_a_restore(self):
         host = self.serve()
-        position = pay(self.attach(host), "sale" + "s" * 100).position
+        position = pay(self.open_client(host), "sale" + "s" * 100).position
         reboot(host)
-        book = self.attach(host)
-        book.refund("sale" + "s" * 100, Payment("r1"), 30)
+        client = self.open_client(host)
+        client.pay(refund("r1", "sale" + "s" * 100, 30))
         backup = self.make_folder("/var/tmp") / "backup"
         host.run(f"backup till {backup}")
         copy = Host(self)
         copy.run(f"restore {backup} --dir {copy.journal}")
-        book = self.attach(copy.start())
-        found = book.find_payment("sale" + "s" * 100)
+        client = self.open_client(copy.start())
+        found = client.find_payment("sale" + "s" * 100)
         self.assertEqual((found.position, [each.account for each in found.postings]), (position, ["bank", "alice"]))
-        self.assert_code("refund_exceeded", book.refund, found.id, Payment("r2"), 71)
-        book.refund(found.id, Payment("r3"))
-        self.assertEqual(book.balance("alice").available, 0)
-        self.assert_code("payment_missing", book.refund, "never", Payment("r4"))
-        self.assert_code("payment_missing", book.find_payment, "r1", position=position)
+        self.assert_code("refund_exceeded", client.pay, refund("r2", found.id, 71))
+        client.pay(refund("r3", found.id))
+        self.assertEqual(client.read_account("alice").available, 0)
+        self.assert_code("payment_missing", client.pay, refund("r4", "never"))
+        self.assertEqual(copy.ask(f"payment show till r1 --position {position}", 1)[0]["outcome"], "payment_missing")
 
     def test_a_new_leader_refunds_and_continues_a_statement(self):
         group = self.served_group()
         leader = group.leader()
-        book = self.attach(leader)
-        pay_sales(book, 0, 3)
-        empty_ring(book, "a")
-        cursor = book.statement("alice", limit=1).next
+        client = self.open_client(leader)
+        pay_sales(client, 0, 3)
+        empty_ring(leader, "a")
+        cursor = read_page(client, count=1).next
         leader.daemon.end(signal.SIGKILL)
-        book = self.attach(group.leader())
-        casbook.retrying(lambda: book.refund("sale0", Payment("back")))
-        self.assertEqual([each.id for each in book.statement("alice", cursor=cursor).payments],
+        client = self.open_client(group.leader())
+        client.pay(refund("back", "sale0"))
+        self.assertEqual([each.id for each in read_page(client, cursor=cursor).items],
                          ["sale1", "sale2", "back"])
 
     def test_a_gap_is_never_skipped(self):
         host = self.serve("false")
-        pay_sales(self.attach(host), 0, 1)
+        pay_sales(self.open_client(host), 0, 1)
         for _ in range(2):
             reboot(host)
-        book = self.attach(host)
-        pay_sales(book, 1, 2)
-        page = book.statement("alice", newest_first=True)
-        self.assertEqual([each.id for each in page.payments], ["sale2", "sale1"])
-        self.assert_code("past_missing", book.statement, "alice", newest_first=True, cursor=page.next)
-        message = str(self.assert_code("past_missing", book.statement, "alice"))
+        client = self.open_client(host)
+        pay_sales(client, 1, 2)
+        page = read_page(client, newest_first=True)
+        self.assertEqual([each.id for each in page.items], ["sale2", "sale1"])
+        self.assert_code("past_missing", read_page, client, newest_first=True, cursor=page.next)
+        message = str(self.assert_code("past_missing", read_page, client))
         complete_after = int(re.search(r"complete after the time (\d+)", message)[1])
-        self.assertEqual(book.statement("alice", from_ms=complete_after + 1).next, None)
-        self.assert_code("past_missing", book.find_payment, "unknown")
-        start = self.assert_code("overrun", book.history, "alice").position
-        self.assertEqual([each.id for each in book.history("alice", start=start)], sales(1, 3))
-        self.assert_code("overrun", book.refund, "sale0", Payment("back"))
+        self.assertEqual(read_page(client, from_ms=complete_after + 1).next, "")
+        self.assert_code("past_missing", client.find_payment, "unknown")
+        start = re.match(r"position=(\d+) overrun", host.call_session("history", "alice", 0, code=1))[1]
+        self.assertEqual(host.call_session("history", "alice", start).split(), sales(1, 3))
+        self.assert_code("overrun", client.pay, refund("back", "sale0"))
         host.run("account open till late --ledger EUR")
-        pay(book, "own", "late")
-        self.assertEqual([each.id for each in book.statement("late").payments], ["own"])
+        pay(client, "own", "late")
+        self.assertEqual([each.id for each in read_page(client, "late").items], ["own"])
 
     def test_a_daemon_that_is_paused_or_dead_causes_an_error_and_no_refund(self):
         host = self.serve()
-        book = self.attach(host)
-        pay_sales(book, 0, 1)
-        empty_ring(book, "a")
+        client = self.open_client(host)
+        pay_sales(client, 0, 1)
+        empty_ring(host, "a")
+        hasty = self.enterContext(host.open_client("memory", timeout=0.5))
         host.daemon.pause()
-        self.assert_code("wait_timeout", book.statement, "alice", timeout=0.1)
-        self.assert_code("wait_timeout", book.refund, "sale0", Payment("back"), level=Level.MEMORY, timeout=0.1)
-        self.assert_code("wait_timeout", book.refund, "unknown", Payment("back"), level=Level.MEMORY, timeout=0.1)
+        self.assert_code("wait_timeout", read_page, hasty)
+        self.assert_code("wait_timeout", hasty.pay, refund("back", "sale0"))
+        self.assert_code("wait_timeout", hasty.pay, refund("back", "unknown"))
         host.daemon.end(signal.SIGKILL)
-        self.assert_code("not_served", book.find_payment, "sale0")
-        error = self.assert_code("not_served", book.refund, "sale0", Payment("back"), level=Level.MEMORY)
+        self.assert_code("not_served", hasty.find_payment, "sale0")
+        error = self.assert_code("not_served", hasty.pay, refund("back", "sale0"))
         self.assertTrue(error.must_retry)
-        self.assert_code("overrun", book.history, "alice")
+        self.assertIn("overrun", host.call_session("history", "alice", 0, code=1))
+        hasty.close()
         host.start()
-        book.refund("sale0", Payment("back"))
-        self.assertEqual(book.balance("alice").available, 0)
+        client.pay(refund("back", "sale0"))
+        self.assertEqual(client.read_account("alice").available, 0)
 
     def test_the_command_and_the_gateway_report_a_search_that_has_timed_out(self) -> None:
         host = self.serve()
-        book = self.attach(host)
-        pay_sales(book, 0, 1)
-        empty_ring(book, "a")
+        client = self.open_client(host)
+        pay_sales(client, 0, 1)
+        empty_ring(host, "a")
         users = self.folder / "users"
         users.write_text("default nopass pay read\n")
         wire = Wire(host.start_gateway("--listen", "127.0.0.1:0", "--users", users).address)
@@ -216,8 +222,8 @@ class History(Scene):
 
     def test_the_socket_is_recreated_with_book_permissions_and_survives_junk(self):
         host = self.serve()
-        book = self.attach(host)
-        pay_sales(book, 0, 1)
+        client = self.open_client(host)
+        pay_sales(client, 0, 1)
         path = host.shm / ".casbook-history.till"
         path.unlink()
         (host.shm / "casbook.till").chmod(0o640)
@@ -227,13 +233,13 @@ class History(Scene):
                 client.connect(str(path))
                 client.sendall(request)
                 self.assertNotEqual(client.recv(8), bytes(8))
-        self.assertEqual(list_ids(book), ["sale0"])
+        self.assertEqual(list_ids(client), ["sale0"])
 
     def test_the_library_does_not_ask_a_user_who_may_not_write_the_book(self):
         if os.geteuid() != 0:
             self.skipTest("needs root")
         host = self.serve()
-        book = self.attach(host)
+        client = self.open_client(host)
         host.daemon.end(signal.SIGTERM)
         with socket.socket(socket.AF_UNIX) as listener:
             listener.bind(str(host.shm / ".casbook-history.till"))
@@ -244,7 +250,7 @@ class History(Scene):
             finally:
                 os.seteuid(0)
                 os.setegid(0)
-            self.assert_code("foreign_file", book.find_payment, "sale")
+            self.assert_code("foreign_file", client.find_payment, "sale")
 
 
 main()

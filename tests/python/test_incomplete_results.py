@@ -2,7 +2,7 @@
 from client_scene import ClientScene, top_up
 from scene import Host, main, mark_time, open_accounts
 
-from casbook import Book, Payment
+from casbook import Transfer
 
 
 class Incomplete(ClientScene):
@@ -32,8 +32,8 @@ class Incomplete(ClientScene):
         host = Host(self)
         host.run("create till --accounts 16 --payments 50000 --records 64")
         open_accounts(host)
-        with Book.attach("till", host.shm) as book:
-            receipts = [book.pay(Payment(n).debit("bank", 1).credit("alice", 1)) for n in range(1, 20001)]
+        with host.open_client("memory") as client:
+            receipts = [client.pay(Transfer(n, "EUR").debit("bank", 1).credit("alice", 1)) for n in range(1, 20001)]
         done = host.run("log till --csv", 1)
         self.assertEqual((done.stdout, "payment search" in done.stderr), ("", True))
         self.assertEqual(len(host.run(f"log till --csv --from {receipts[-2].position}").stdout.splitlines()), 3)

@@ -4,15 +4,15 @@ import timeit
 from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 
-from scene import BUILD, LARGE_PAYMENT, Host, Process, Scene, flip_bit, main, payment, run, until
+from scene import BUILD, LARGE_PAYMENT, Host, Process, Scene, find_obstacle, flip_bit, main, payment, run, until
 
-from casbook import Book, Error, Level, Payment
+from casbook import Declined, Transfer, Unresolved
 from harness.wire import Refusal, Wire
 from steady_payer import SteadyPayer
 
 
-def cent(id: str) -> Payment:
-    return Payment(id).debit("bank", 1).credit("alice", 1)
+def cent(id: str) -> Transfer:
+    return Transfer(id, "EUR").debit("bank", 1).credit("alice", 1)
 
 
 class LiveResize(Scene):
@@ -36,7 +36,7 @@ class LiveResize(Scene):
     def test_payers_see_no_error_and_a_reboot_keeps_every_payment(self) -> None:
         host = self.served_host()
         records = host.ask("status till")[0]["records_max"]
-        payers = SteadyPayer(host), SteadyPayer(host, "bob", Level.MEMORY)
+        payers = SteadyPayer(host), SteadyPayer(host, "bob", "memory")
         for accounts in 3000, 50, 4000, 5000, 6000:
             self.assertEqual(host.ask(f"resize till --accounts {accounts}")[0]["accounts"], accounts)
             host.run(payment(accounts, to="bob"))
@@ -44,8 +44,8 @@ class LiveResize(Scene):
                 payer.await_payments()
         alice, bob = (payer.stop() for payer in payers)
         self.assertEqual([payer.errors for payer in payers], [{}, {}])
-        self.assertEqual(payers[0].book.balance("alice").available, alice)
-        self.assertTrue(payers[1].book.pay(payers[1].payment(0)).replayed)
+        self.assertEqual(payers[0].client.read_account("alice").available, alice)
+        self.assertTrue(payers[1].client.pay(payers[1].payment(0)).replayed)
         host.run(payment("last", to="bob"))
         host.daemon.expect("event=book_resized", 5)
         host.daemon.end()
@@ -91,26 +91,26 @@ class LiveResize(Scene):
 
     def test_a_call_waits_no_longer_than_its_timeout_and_reads_do_not_wait(self) -> None:
         host = self.served_host()
-        with Book.attach("till", host.shm) as book, ThreadPoolExecutor() as pool:
-            book.pay(cent("before"))
+        with host.open_client() as client, host.open_client("memory") as reader, ThreadPoolExecutor() as pool:
+            client.pay(cent("before"))
             resize = self.pause_in_resize(host)
 
             def pay_and_read() -> None:
-                with self.assertRaises(Error) as refused:
-                    book.pay(cent("impatient"), timeout=0.05)
-                self.assertEqual(refused.exception.code, "book_closed")
-                self.assertEqual(book.balance("alice").available, 1)
+                with self.assertRaises(Unresolved) as refused:
+                    client.pay(cent("impatient"), timeout=0.05)
+                self.assertEqual(find_obstacle(refused.exception), "book_closed")
+                self.assertEqual(reader.read_account("alice").available, 1)
 
             until(lambda: timeit.timeit(pay_and_read, number=1) < 5, "a call that ends before the longest wait of 10 s")
-            patient = pool.submit(book.pay, cent("patient"), timeout=60)
+            patient = pool.submit(client.pay, cent("patient"), timeout=60)
             until(lambda: patient.running() or patient.done())
             self.assertFalse(wait([patient], timeout=0.1).done)
             host.daemon.send_signal(signal.SIGCONT)
             self.assertFalse(patient.result().replayed)
             self.assertEqual(resize.wait(60), 0)
-            self.assertEqual(book.balance("alice").available, 2)
+            self.assertEqual(client.read_account("alice").available, 2)
 
-    def test_the_daemon_dies_in_each_window_and_sessions_go_on_with_the_next(self) -> None:
+    def test_the_daemon_dies_in_each_window_and_clients_go_on_with_the_next(self) -> None:
         host = self.served_host()
         payer = SteadyPayer(host)
         windows = (("create_before_rename", False), ("checkpoint_before_rename", False),
@@ -129,16 +129,16 @@ class LiveResize(Scene):
                 payer.await_payments()
                 self.assertEqual(self.limit(host), wanted if is_resized else before)
         self.expect_balance(host, "alice", payer.stop())
-        self.assertLessEqual(set(payer.errors), {"book_closed", "level_unavailable", "outcome_unknown"})
+        self.assertEqual(payer.errors, {})
         host.run("fsck till")
 
-    def test_an_idle_session_does_not_follow_into_a_restored_book(self) -> None:
+    def test_an_idle_client_does_not_take_its_handles_into_a_restored_book(self) -> None:
         host = self.served_host()
         host.run(f"backup till {host.folder}/backup")
         host.run("account open till carol --ledger EUR")
-        with Book.attach("till", host.shm) as book:
-            to_carol = Payment("p").debit("bank", 1).credit("carol", 1)
-            book.balance("carol")
+        with host.open_client() as client:
+            to_carol = Transfer("p", "EUR").debit("bank", 1).credit("carol", 1)
+            client.pay(Transfer("dropped", "EUR").debit("bank", 1).credit("carol", 1))
             host.run("resize till --accounts 3000")
             host.daemon.stop()
             host.run("destroy till")
@@ -147,24 +147,24 @@ class LiveResize(Scene):
             host.start()
             for name in "mallory", "a", "b", "c", "d", "e", "f", "g":  # the first one gets carol's handle
                 host.run(f"account open till {name} --ledger EUR")
-            with self.assertRaises(Error) as refused:
-                book.pay(to_carol)
-            self.assertEqual(refused.exception.code, "book_moved")
+            with self.assertRaises(Declined) as refused:
+                client.pay(to_carol)
+            self.assertEqual(refused.exception.code, "account_missing")
         self.expect_balance(host, "mallory", 0)
 
     def test_a_lease_and_its_waiter_go_on(self) -> None:
         host = self.served_host()
-        with Book.attach("till", host.shm) as book, Book.attach("till", host.shm) as other, ThreadPoolExecutor() as pool:
+        with host.open_client() as client, host.open_client() as other, ThreadPoolExecutor() as pool:
             def wait_for_lease() -> int:
                 with other.lease("job", ttl=60, wait=60) as next_lease:
-                    return next_lease.token
+                    return next_lease.fence.token
 
-            with book.lease("job", ttl=60) as lease:
-                token = lease.token
+            with client.lease("job", ttl=60) as lease:
+                token = lease.fence.token
                 waiter = pool.submit(wait_for_lease)
                 host.run("resize till --accounts 3000 --leases 999")
-                book.pay(cent("guarded").guard(lease))
-                self.assertEqual((lease.held, lease.token, waiter.done()), (True, token, False))
+                client.pay(cent("guarded").guard(lease))
+                self.assertEqual((lease.held, lease.fence.token, waiter.done()), (True, token, False))
             self.assertGreater(waiter.result(), token)
 
     def test_a_cpp_program_keeps_its_handles(self) -> None:

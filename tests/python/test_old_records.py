@@ -5,8 +5,7 @@ import time
 
 from scene import BUILD, Host, Scene, main, open_accounts, payment, until
 
-import casbook
-from casbook import Book, Payment
+from casbook import Transfer, Unresolved
 
 DAY_MS = 86_400_000
 HOLD = "hold place till --debit bank --amount 1 --durable --timeout 30s"
@@ -22,14 +21,6 @@ def rebuild(host, clock_ahead_ms=0):
     (host.shm / "casbook.till").unlink()
     host.program, host.env["CASBOOK_CLOCK_AHEAD"] = BUILD / "tests/casbook-instrumented", str(clock_ahead_ms)
     host.start()
-
-
-def refund_in_part(book, original):
-    try:
-        return book.refund(original, Payment("r1"), 30)
-    except casbook.Refused as error:
-        if error.code != "payment_window_full":
-            raise
 
 
 class DueHolds(Scene):
@@ -78,31 +69,24 @@ class DueHolds(Scene):
 
 
 class Readers(Scene):
-    def assert_moved(self, read):
-        def code():
-            try:
-                read()
-            except casbook.Error as error:
-                return error.code
-        self.assertEqual(until(code), "book_moved")
-
-    def test_readers_of_a_rebuilt_book_get_book_moved(self):
+    def test_a_reader_leaves_the_old_file_of_a_rebuilt_book(self):
         host = self.served_host()
-        with Book.observe("till", host.shm) as book:
-            self.assertEqual(book.balance("alice").available, 0)
+        with host.open_client("memory") as client:
+            self.assertEqual(client.read_account("alice").available, 0)
             rebuild(host)
-            self.assert_moved(lambda: book.balance("alice"))
-            self.assert_moved(lambda: book.position)
+            host.run(payment("after"))
+            self.assertEqual(client.read_account("alice").available, 100)
 
-    def test_readers_of_a_replaced_cluster_book_get_book_moved(self):
+    def test_a_reader_of_a_replaced_cluster_book_gets_book_moved(self):
         host = self.served_group().leader()
-        with Book.observe("till", host.shm) as book:
-            self.assertEqual(book.balance("alice").available, 0)
+        with host.open_client("memory") as client:
+            self.assertEqual(client.read_account("alice").available, 0)
             host.daemon.end(signal.SIGKILL)
             (host.shm / "casbook.till").unlink()
-            Book.create("till", host.shm, accounts=4, payments=100, sessions=4, records=256).close()
-            self.assert_moved(lambda: book.balance("alice"))
-            self.assert_moved(lambda: book.balances("alice", "alice"))
+            host.run("create till --accounts 4 --payments 100 --sessions 4 --records 256")
+            with self.assertRaises(Unresolved) as caught:
+                client.read_account("alice")
+            self.assertEqual(caught.exception.code, "book_moved")
 
 
 class LateDuplicates(Scene):
@@ -113,17 +97,14 @@ class LateDuplicates(Scene):
         open_accounts(host.start())
         host.run(payment("funds"))
         sale = "pay till --id sale --debit alice --credit bob --amount 1 --ledger EUR --durable"
-        with Book.attach("till", host.shm) as book:
+        with host.open_client("memory") as client:
             position = host.ask(sale)[0]["position"]
-            original, numbers = book.lookup("sale"), itertools.count()
+            original, numbers = self.folder / "sale", itertools.count()
+            host.call_session("save", "sale", original)
 
             def is_evicted():
-                try:
-                    for _ in range(50):
-                        book.pay(Payment(f"n{next(numbers)}").debit("bank", 1).credit("bob", 1),
-                                 level=casbook.Level.MEMORY)
-                except casbook.Refused as error:
-                    self.assertEqual(error.code, "payment_window_full")
+                for _ in range(50):
+                    client.pay(Transfer(f"n{next(numbers)}", "EUR").debit("bank", 1).credit("bob", 1))
                 return host.run("payment show till sale --recent", None).returncode == 1
 
             until(is_evicted)
@@ -132,9 +113,11 @@ class LateDuplicates(Scene):
             self.assertEqual((shown["outcome"], shown["position"]), ("executed", position))
             self.assertEqual(shown["refused_later"]["outcome"], "insufficient_available")
             self.assertEqual(host.ask("payment show till sale --recent")[0]["outcome"], "insufficient_available")
-            until(lambda: refund_in_part(book, original))
+            in_part = "refund", "r1", original
+            refusal = until(lambda: "payment_window_full" not in (said := host.call_session(*in_part, code=None)) and [said])
+            self.assertEqual(refusal, [""])
             until(lambda: host.run("refund till sale --id r2", None).returncode == 0)
-            self.assertEqual(book.balance("alice").available, 100)
+            self.assertEqual(client.read_account("alice").available, 100)
             self.assertEqual(host.ask("refund till sale --id r3", 1)[0]["outcome"], "refund_exceeded")
 
 

@@ -9,10 +9,9 @@ import struct
 from pathlib import Path
 
 from scene import Scene, main, open_accounts, until
-from small_table import TABLE, SmallHost, name_id, patiently, sale
+from small_table import TABLE, SmallHost, name_id, sale
 
-import casbook
-from casbook import AsyncClient, Book, Client, Declined, Level, Transfer
+from casbook import AsyncClient, Declined, Transfer, Unresolved
 
 NOBODY = 65534
 OLD_SALES = 400
@@ -54,14 +53,16 @@ class OldRefunds(Scene):
         self.other_sockets = list_sockets()
 
     def pay_more(self, count):
-        with Book.attach("till", self.host.shm) as book:
-            for n in range(self.paid, self.paid + count):
-                level = Level.BEST if n % 200 == 199 else Level.MEMORY
-                patiently(lambda: book.pay(sale(n, n + 1), level=level, timeout=30))
+        *first, last = (sale(n, n + 1) for n in range(self.paid, self.paid + count))
+        with self.host.open_client("memory") as client:
+            for transfer in first:
+                client.pay(transfer)
+        with self.host.open_client() as client:
+            client.pay(last)
         self.paid += count
 
     def connect(self):
-        return self.enterContext(Client("till", directory=self.host.shm))
+        return self.enterContext(self.host.open_client())
 
     def list_own_sockets(self):
         return dict(list_sockets().items() - self.other_sockets.items())
@@ -100,30 +101,30 @@ class OldRefunds(Scene):
         self.assertEqual({refusal.code for refusal in asyncio.run(refund_all("again"))}, {"refund_exceeded"})
 
     def test_a_late_reply_is_not_taken_for_that_of_the_next_question(self):
-        book = self.enterContext(Book.attach("till", self.host.shm))
-        self.assertEqual(book.statement("alice", limit=1).payments[0].id, name_id(0))
+        client = self.connect()
+        self.assertEqual(next(client.statement("alice", count=1)).items[0].id, name_id(0))
         self.host.daemon.pause()
-        with self.assertRaises(casbook.Error) as caught:
-            book.statement("alice", limit=1, timeout=0.1)
+        with self.assertRaises(Unresolved) as caught:
+            next(client.statement("alice", count=1, timeout=2.5))  # The client gives up its first search after 2 s.
         self.assertEqual(caught.exception.code, "wait_timeout")
         os.kill(self.host.daemon.pid, signal.SIGCONT)
-        self.assertEqual(book.statement("alice", limit=1, newest_first=True).payments[0].id, name_id(self.paid - 1))
+        self.assertEqual(next(client.statement("alice", count=1, newest_first=True)).items[0].id, name_id(self.paid - 1))
 
     def test_a_descriptor_that_the_program_has_reused_is_left_alone(self):
         for asks_again in True, False:
-            with Book.attach("till", self.host.shm) as book, (self.folder / "own").open("wb") as own:
-                book.find_payment(name_id(0))
+            with self.host.open_client() as client, (self.folder / "own").open("wb") as own:
+                client.find_payment(name_id(0))
                 (number,) = self.list_own_sockets()
                 os.dup2(own.fileno(), number)
                 if asks_again:
-                    self.assertEqual(book.find_payment(name_id(1)).postings[0].amount, 2)
+                    self.assertEqual(client.find_payment(name_id(1)).postings[0].amount, 2)
             self.assertTrue(stat.S_ISREG(os.fstat(number).st_mode))
             os.close(number)
 
     def test_idle_connections_keep_no_reader_out(self):
-        books = [self.enterContext(Book.observe("till", self.host.shm)) for _ in range(100)]
-        for n, book in enumerate(2 * books):
-            self.assertEqual(book.find_payment(name_id(n), timeout=10).postings[0].amount, n + 1)
+        clients = [self.connect() for _ in range(100)]
+        for n, client in enumerate(2 * clients):
+            self.assertEqual(client.find_payment(name_id(n), timeout=10).postings[0].amount, n + 1)
 
     def test_the_words_of_an_unknown_request_are_not_read_as_another_request(self):
         with socket.socket(socket.AF_UNIX) as raw:

@@ -8,7 +8,7 @@ from browser import Browser
 from harness.wire import Wire
 from scene import PASSWORD, Host, Scene, main, open_accounts, payment, until
 
-from casbook import Book, Level, Payment, retrying
+from casbook import Transfer
 
 MARKUP = "<img src=x onerror=alert(1)><b>"
 
@@ -60,9 +60,9 @@ class Page(Scene):
         self.assertRegex(browser.text("tables"), r"accounts 4 2,000 .* holds 1 ")
         self.assertIn(browser.text("version").split()[-1], host.run("--version").stdout.split())
 
-        book, ids = Book.attach("till", host.shm), itertools.count()
-        for id in itertools.islice(ids, 1000):  # of which some are samples
-            retrying(lambda: book.pay(Payment(str(id)).debit("bank", 1).credit("bob", 1), level=Level.MEMORY))
+        with host.open_client("memory") as client:
+            for id in range(1000):  # of which some are samples
+                client.pay(Transfer(str(id), "EUR").debit("bank", 1).credit("bob", 1))
         until(lambda: re.search(r"commit [<>] \d.* disk sync [<>] \d", browser.text("latency")))
 
         for width, scheme, red in (1200, "light", 244), (360, "dark", 17):
@@ -114,9 +114,9 @@ class Page(Scene):
         browser.call("Page.navigate", url=host.url + "/ui")
         browser.await_text("tables", "accounts 3 ")
         self.assertNotIn("capacity", browser.text("troubles"))
-        with Book.attach("till", host.shm) as book:
+        with host.open_client() as client:
             for number in range(497):
-                book.open_account(f"customer-{number}", "EUR")
+                client.open_account(f"customer-{number}", "EUR")
         browser.await_text("troubles", "The table of accounts is 25% full and will be full in 30 min")
         self.await_status("warn", "serving, ")
         self.assertEqual(browser.evaluate("document.querySelector('#tables td:last-child .warn').innerText"),

@@ -7,7 +7,7 @@ from recorded_metrics import read_metric
 from scene import (LARGE_PAYMENT, Group, Scene, find_amount, flip_bit, flip_bit_at, main, pay_from_flipped_balance,
                    payment, run, until)
 
-from casbook import Book, Level, Payment
+from casbook import Transfer
 
 RIGHT = "76543219.87"
 NO_DIGESTS = "digest_bytes_per_second = 0"
@@ -190,8 +190,8 @@ class NoProof(RebuildScene):
         self.serve(NO_DIGESTS).follower().daemon.end()
         leader, sound = self.group.leader(), self.group.follower()
         flip_bit(leader, "balance till alice")
-        with Book.attach("till", leader.shm) as book:
-            book.pay(Payment("wrong").debit("bank", 100).credit("alice", 100), level=Level.MEMORY)
+        with leader.open_client("memory") as client:
+            client.pay(Transfer("wrong", "EUR").debit("bank", 100).credit("alice", 100))
         sound.daemon.expect("event=book_not_rebuilt .*does not continue")
         self.expect_still_quarantined(sound)
         self.assertEqual(sound.daemon.count("event=(rebuild_begun|copy_)"), 1)

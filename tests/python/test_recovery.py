@@ -5,9 +5,7 @@ from mishaps import cut_power, note_time, roll_back, ruin_checkpoints, take_snap
 from payment_files import Transfer as Order
 from payment_files import HEADER, batch, message
 from scene import Scene, flip_bit_at, main, need, open_accounts, payment, run, until
-from small_table import TABLE, SmallHost, patiently, sale
-
-from casbook import Book, Level
+from small_table import TABLE, SmallHost, pay_sales
 
 
 class RecoveryScene(Scene):
@@ -23,10 +21,7 @@ class RecoveryScene(Scene):
 
     def sell(self, numbers):
         """Returns how many of the sales were executed now."""
-        with Book.attach("till", self.host.shm) as book:
-            receipts = [patiently(lambda n=n: book.pay(sale(n), level=Level.MEMORY)) for n in numbers]
-            patiently(lambda: book.pay(sale(numbers[-1]), timeout=30))
-        return sum(not receipt.replayed for receipt in receipts)
+        return sum(not receipt.replayed for receipt in pay_sales(self.host, numbers))
 
     def restore(self, options="", code=0):
         return self.host.run(f"restore {self.backup} --replace {self.host.config} {options}", code)

@@ -3,16 +3,7 @@ import os
 
 from mishaps import fill_disk, mount_disk, note_time
 from scene import BUILD, Host, Scene, main, open_accounts, payment, run, until
-from small_table import TABLE, SmallHost, patiently, sale
-
-from casbook import Book, Level
-
-
-def sell(host, numbers):
-    with Book.attach("till", host.shm) as book:
-        for n in numbers:
-            patiently(lambda n=n: book.pay(sale(n), level=Level.MEMORY))
-        patiently(lambda: book.pay(sale(numbers[-1]), timeout=30))
+from small_table import TABLE, SmallHost, pay_sales
 
 
 def count_bytes(files):
@@ -33,10 +24,10 @@ class RecoveryRoom(Scene):
         host = SmallHost(self)
         mount_disk(self, host.folder, "48m")
         open_accounts(host.start())
-        sell(host, range(3 * TABLE))
+        pay_sales(host, range(3 * TABLE))
         host.run("checkpoint till")
         cut = note_time()
-        sell(host, range(3 * TABLE, 3 * TABLE + 100))
+        pay_sales(host, range(3 * TABLE, 3 * TABLE + 100))
         archived = list(host.journal.glob("archive/records-*"))
         filler = fill_disk(host.folder)
         host.run(f"backup till {self.backup}")
@@ -53,7 +44,7 @@ class RecoveryRoom(Scene):
         host, cold = SmallHost(self), self.make_folder("/dev/shm")
         host.configure_table("journal", cold_directory=str(cold), cold_after="1ms")
         open_accounts(host.start())
-        sell(host, range(100))
+        pay_sales(host, range(100))
         host.run(f"backup till {self.backup}")
         host.daemon.stop()
         before = set(cold.glob("*/records-*"))
@@ -67,7 +58,7 @@ class RecoveryRoom(Scene):
         host.journal.mkdir(mode=0o700)
         (host.journal / "archive").symlink_to(disk)
         open_accounts(host.start())
-        sell(host, range(100))
+        pay_sales(host, range(100))
         host.run(f"backup till {self.backup}")
         host.daemon.stop()
         answer, = host.ask(f"restore {self.backup} --replace {host.config}")
@@ -87,9 +78,9 @@ class RecoveryRoom(Scene):
         room = os.statvfs(host.shm)
         run("fallocate", "-l", room.f_bavail * room.f_frsize - book_bytes - (128 << 10), host.shm / "other")
         self.assertNotIn("room_for_one_book", host.daemon.said())
-        with Book.attach("till", host.shm) as book:
+        with host.open_client("memory") as client:
             for n in range(1100):
-                book.open_account(f"a{n}", "EUR", level=Level.MEMORY)
+                client.open_account(f"a{n}", "EUR")
         host.daemon.await_words("once its tables have grown")
         self.assertNotIn("table_growing", host.daemon.said())
         host.run(payment("last"))

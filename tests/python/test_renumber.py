@@ -6,11 +6,11 @@ import tarfile
 from pathlib import Path
 
 from scene import Group, Host, Scene, main, open_accounts, payment, until
-from small_table import TABLE, SmallHost, patiently, sale
+from small_table import TABLE, SmallHost, pay_sales
 from terms import TERMS, skip_to_term
 
 import casbook
-from casbook import Book, Level, Payment
+from casbook import Transfer
 
 LATE = TERMS - 600
 SALES = 3 * TABLE
@@ -29,16 +29,18 @@ def find_old_positions(path, last):
     return [word for word in words if LATE <= word >> 48 <= TERMS and 0 < lsn_of(word) <= lsn_of(last) + 1]
 
 
+def list_statement(client):
+    return [(line.id, line.position) for line in next(client.statement("bob", count=200)).items]
+
+
 class Renumber(Scene):
     def assert_code(self, code, call, *arguments):
         with self.assertRaises(casbook.Error) as caught:
             call(*arguments)
         self.assertEqual(caught.exception.code, code, caught.exception)
 
-    def attach(self, host):
-        book = Book.attach("till", host.shm)
-        self.addCleanup(book.close)
-        return book
+    def open_client(self, host):
+        return self.enterContext(host.open_client())
 
     def serve_late(self, **options):
         open_accounts(host := SmallHost(self, **options).start())
@@ -53,36 +55,35 @@ class Renumber(Scene):
         other.run(f"restore {backup} --dir {other.journal}")
         return answer, other
 
-    def sell_cards(self, book, numbers):
+    def sell_cards(self, client, numbers):
         for n in numbers:
-            patiently(lambda: book.hold(Payment(f"hold{n}").debit("bank", 10), 3600, level=Level.MEMORY))
-            patiently(lambda: book.capture(f"hold{n}", Payment(f"card{n}").debit("bank", 10).credit("bob", 10)))
-            patiently(lambda: book.refund(f"card{n}", Payment(f"back{n}"), 3))
+            client.pay(Transfer.hold(f"hold{n}", "EUR", 3600).debit("bank", 10))
+            client.pay(Transfer.capture(f"card{n}", "EUR", f"hold{n}").debit("bank", 10).credit("bob", 10))
+            client.pay(Transfer.refund(f"back{n}", "EUR", f"card{n}", amount=3))
 
-    def expect_cards(self, book, numbers):
+    def expect_cards(self, client, numbers):
         for n in numbers:
-            self.assert_code("hold_ended", book.void, f"hold{n}")
-            self.assert_code("refund_exceeded", book.refund, f"card{n}", Payment(f"excess{n}"), 8)
+            self.assert_code("hold_ended", client.pay, Transfer.void_hold(f"hold{n}"))
+            self.assert_code("refund_exceeded", client.pay, Transfer.refund(f"excess{n}", "EUR", f"card{n}", amount=8))
 
     def test_a_book_without_a_term_left_continues_with_all_of_its_state(self):
         host = self.serve_late()
         host.run(f"backup till {self.folder}/early")
         host = SmallHost(self)
         host.run(f"restore {self.folder}/early --dir {host.journal}")
-        book = self.attach(host.start())
-        self.sell_cards(book, range(40))
-        paid = [patiently(lambda: book.pay(sale(n), level=Level.BEST if n % 200 == 0 else Level.MEMORY)).position
-                for n in range(SALES)]
+        client = self.open_client(host.start())
+        self.sell_cards(client, range(40))
+        paid = [receipt.position for receipt in pay_sales(host, range(SALES))]
         host.run("resize till --accounts 3000")
         skip_to_term(host, TERMS - 3)
-        book = self.attach(host.start())
-        self.sell_cards(book, range(40, 80))
-        book.hold(Payment("open").debit("bank", 5), 3600)
+        client = self.open_client(host.start())
+        self.sell_cards(client, range(40, 80))
+        client.pay(Transfer.hold("open", "EUR", 3600).debit("bank", 5))
         host.run("config set till app.note=kept")
-        with book.lease("released"):
+        with client.lease("released"):
             pass
         old_token = host.ask("lease acquire till payouts --ttl 1h --value job-7")[0]["token"]
-        statement = [(line.id, renumbered(line.position)) for line in book.statement("bob", limit=200).payments]
+        statement = [(id, renumbered(position)) for id, position in list_statement(client)]
         self.assertEqual(len(statement), 160)
         host.daemon.stop()
         host.clear_shm()
@@ -91,28 +92,28 @@ class Renumber(Scene):
         answer, host = self.renumber(host)
         last = answer["former_position"]
         self.assertEqual((int(last) >> 48, int(answer["position"])), (TERMS - 2, renumbered(last)))
-        book = self.attach(host.start())
+        client = self.open_client(host.start())
         self.assertEqual(host.ask("status till")[0]["term"], "66")
-        self.assertEqual([(line.id, line.position) for line in book.statement("bob", limit=200).payments], statement)
-        self.assertEqual(book.setting("app.note"), "kept")
+        self.assertEqual(list_statement(client), statement)
+        self.assertEqual(client.read_settings()["app.note"], "kept")
         for has_lost_runs in False, True:
             if has_lost_runs:
                 host.daemon.stop()
                 shutil.rmtree(host.runs)
-                book = self.attach(host.reboot())
+                client = self.open_client(host.reboot())
                 host.daemon.await_words("event=ids_repaired")
             host.daemon.pause()  # or a merge might delete a listed run
             self.assertTrue(host.list_runs())
             for file in host.shm / "casbook.till", *host.list_runs():
                 self.assertEqual(find_old_positions(file, last), [], file)
             host.daemon.send_signal(signal.SIGCONT)
-            again = [book.pay(sale(n), level=Level.MEMORY) for n in range(SALES)]
+            again = pay_sales(host, range(SALES))
             self.assertEqual([(each.replayed, each.position) for each in again], [(True, renumbered(at)) for at in paid])
-            self.expect_cards(book, range(80))
-        book.refund("card0", Payment("rest0"))
-        book.refund("card79", Payment("rest79"))
-        book.capture("open", Payment("late").debit("bank", 5).credit("bob", 5))
-        self.assertEqual([each.available for each in book.balances("alice", "bob")], [SALES, 78 * 7 + 5])
+            self.expect_cards(client, range(80))
+        client.pay(Transfer.refund("rest0", "EUR", "card0"))
+        client.pay(Transfer.refund("rest79", "EUR", "card79"))
+        client.pay(Transfer.capture("late", "EUR", "open").debit("bank", 5).credit("bob", 5))
+        self.assertEqual([client.read_account(id).available for id in ("alice", "bob")], [SALES, 78 * 7 + 5])
 
         refusal = host.run(payment("fenced") + f" --lease payouts --token {old_token}", None)
         self.assertIn("lease_superseded", refusal.stderr)
@@ -122,19 +123,19 @@ class Renumber(Scene):
         host.run("audit till")
         host.run("fsck till")
         host.run("resize till --payments 4000")
-        self.expect_cards(self.attach(host), (1, 78))
+        self.expect_cards(self.open_client(host), (1, 78))
         self.assertEqual(host.ask(f"journal verify {host.journal}")[0]["gaps"], [])
 
     def test_the_refund_floor_stays_between_the_same_payments(self):
         host = self.serve_late()
-        self.sell_cards(self.attach(host), [0])
+        self.sell_cards(self.open_client(host), [0])
         skip_to_term(host, LATE + 10)
-        self.sell_cards(self.attach(host.start()), [1])
+        self.sell_cards(self.open_client(host.start()), [1])
         host.run(f"payment forget-refunds till --before {(LATE + 5) << 48}")
         host.daemon.stop()
-        book = self.attach(self.renumber(host)[1].start())
-        self.assert_code("payment_too_old", book.refund, "card0", Payment("again"))
-        self.expect_cards(book, [1])
+        client = self.open_client(self.renumber(host)[1].start())
+        self.assert_code("payment_too_old", client.pay, Transfer.refund("again", "EUR", "card0"))
+        self.expect_cards(client, [1])
 
     def test_a_cluster_continues_and_fails_over(self):
         early = self.serve_late()
@@ -187,9 +188,7 @@ class Renumber(Scene):
             self.assertIn("no checkpoint", host.run(f"restore {target} --dir {self.folder}/unused", None).stderr)
 
         host = self.serve_late()
-        book = self.attach(host)
-        for n in range(SALES):
-            patiently(lambda: book.pay(sale(n), level=Level.BEST if n % 200 == 0 else Level.MEMORY))
+        pay_sales(host, range(SALES))
         expect_refusal("already_served")
         host.daemon.end()
         expect_refusal("payments that are not in the journal")

@@ -10,7 +10,6 @@ from payment_files import Transfer, batch, message, proposed_words
 from scene import Group, Host, Scene, main, open_accounts, until
 
 import casbook
-from casbook import Book, Payment
 from harness.wire import Wire, fields
 
 HEADER = "payment_id,debit_account,credit_account,amount,ledger\n"
@@ -31,13 +30,10 @@ class RoomyHost(ForgetfulHost):
 
 
 def pay_until_forgotten(host, *ids):
-    with Book.attach("till", host.shm) as book:
+    with host.open_client("memory") as client:
         def is_forgotten():
-            try:
-                for _ in range(100):
-                    book.pay(Payment(f"n{next(NUMBERS)}").debit("bank", 1).credit("bob", 1), level=casbook.Level.MEMORY)
-            except casbook.Refused as error:
-                assert error.code in ("payment_window_full", "backpressure"), error
+            for _ in range(100):
+                client.pay(casbook.Transfer(f"n{next(NUMBERS)}", "EUR").debit("bank", 1).credit("bob", 1))
             return all(host.run(f"payment show till {id} --recent", None).returncode == 1 for id in ids)
 
         until(is_forgotten)

@@ -2,7 +2,7 @@
 from held_files import holding
 from scene import Group, Host, Scene, flip_bit_at, main, open_accounts, payment, until
 
-from casbook import Book, Level, Payment
+from casbook import Transfer
 
 
 def list_segments(host):
@@ -17,16 +17,15 @@ class Restart(Scene):
             host.configure_table("scrub", every="0s")
         self.group.configure(election_timeout="1s")
         for host in self.group:
-            host.configure('forward = true\nlag_soft_bytes = "64KiB"')
+            host.configure('lag_soft_bytes = "64KiB"')
             host.start()
         open_accounts(self.group)
         self.paid = 0
 
     def pay(self, count):
-        with Book.attach("till", self.group.leader().shm) as book:
+        with self.group.leader().open_client(timeout=60) as client:
             for self.paid in range(self.paid + 1, self.paid + count + 1):
-                book.pay(Payment(f"p{self.paid}").debit("bank", 100).credit("alice", 100), level=Level.DURABLE,
-                         timeout=60)
+                client.pay(Transfer(f"p{self.paid}", "EUR").debit("bank", 100).credit("alice", 100))
 
     def fill_segments(self):
         while min(len(list_segments(host)) for host in self.group) < 4:

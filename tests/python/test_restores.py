@@ -1,15 +1,16 @@
 """Positions that are kept outside the book across restores, and history across resizes and upgrades."""
 import gzip
 import itertools
-import pickle
 import shutil
 import signal
 import time
+from collections import namedtuple
 
 from scene import ROOT, Host, Scene, main, open_accounts, payment, until
 
-import casbook
-from casbook import Book, Payment, PaymentInfo
+from casbook import Transfer
+
+Saved = namedtuple("Saved", "position incarnation file")
 
 
 def replace_by_restore(host, backup, forget_earlier_restores=False):
@@ -30,9 +31,8 @@ def restart(host):
 
 
 def pay_and_look_up(host, id):
-    host.run(payment(id))
-    with Book.attach("till", host.shm) as book:
-        return book.lookup(id)
+    position, file = int(host.ask(payment(id))[0]["position"]), host.folder / f"lookup-{id}"
+    return Saved(position, host.call_session("save", id, file).strip(), file)
 
 
 def commit_line(host):
@@ -53,27 +53,19 @@ class Incarnations(Scene):
         """Pays until the book no longer remembers these ids."""
         def are_gone():
             time.sleep(0.3)
-            with Book.attach("till", self.host.shm) as book:
+            with self.host.open_client("memory") as client:
                 for _ in range(200):
-                    try:
-                        book.pay(Payment(f"f{next(self.fillers)}").debit("bank", 1).credit("bob", 1),
-                                 level=casbook.Level.MEMORY)
-                    except casbook.Error as error:
-                        self.assertEqual(error.code, "backpressure")
+                    client.pay(Transfer(f"f{next(self.fillers)}", "EUR").debit("bank", 1).credit("bob", 1))
             return all(self.host.run(f"payment show till {id} --recent", None).returncode for id in ids)
         until(are_gone)
 
-    def refund(self, original, id):
+    def refund(self, original, id, call="refund"):
         """Returns the text of the refusal, or None."""
         def send():
-            try:
-                with Book.attach("till", self.host.shm) as book:
-                    book.refund(original, Payment(id), 10, timeout=60)
-            except casbook.Error as error:
-                # evict() has filled the table. It has room again once IDs have expired or moved to disk.
-                is_full = error.code == "payment_window_full" or "has yet to move old payment IDs" in str(error)
-                return None if is_full else [str(error)]
-            return [None]
+            said = self.host.call_session(call, id, original.file, code=None)
+            # evict() has filled the table. It has room again once IDs have expired or moved to disk.
+            is_full = "payment_window_full" in said or "has yet to move old payment IDs" in said
+            return None if is_full else [said or None]
         return until(send)[0]
 
     def test_only_a_payment_of_this_history_is_refunded_by_a_saved_lookup(self):
@@ -90,17 +82,18 @@ class Incarnations(Scene):
         for _ in range(3):
             restart(host)
         self.evict("kept", "own")
-        for original in lost, PaymentInfo(*lost), of_sibling:
-            self.assertIn("that this book has made", self.refund(original, "never"))
-        self.assertIsNone(self.refund(PaymentInfo(*kept), "first"))
+        foreign = (lost, "refund"), (lost, "refund-bare"), (of_sibling, "refund")
+        for original, call in foreign:
+            self.assertIn("that this book has made", self.refund(original, "never", call))
+        self.assertIsNone(self.refund(kept, "first", "refund-bare"))
 
         for _ in range(65):  # each of them ends a term
             host.run("quarantine till on")
             until(lambda: host.run("quarantine till off", None).returncode == 0)
-        self.assertIn("no incarnation", self.refund(PaymentInfo(*kept), "never"))
-        for original in lost, PaymentInfo(*lost), of_sibling:
-            self.assertIsNotNone(self.refund(original, "never"))
-        self.assertIsNone(self.refund(pickle.loads(pickle.dumps(kept)), "second"))
+        self.assertIn("no incarnation", self.refund(kept, "never", "refund-bare"))
+        for original, call in foreign:
+            self.assertIsNotNone(self.refund(original, "never", call))
+        self.assertIsNone(self.refund(kept, "second"))
         self.assertIsNone(self.refund(own, "third"))
         self.assertEqual(host.ask("balance till alice")[0]["available"], "1.70")
 
@@ -117,14 +110,13 @@ class Incarnations(Scene):
         self.assertGreater(pay_and_look_up(host, "own").position, of_sibling.position)
         for _ in range(3):
             restart(host)
-        with Book.attach("till", host.shm) as book:
-            for info in early, late:
-                book.wait(info.position, timeout=60)
-            for info in lost, of_sibling:
-                self.assertRaisesRegex(casbook.Error, "undone", book.wait, info.position, timeout=60)
+        for info in early, late:
+            host.call_session("wait", info.position)
+        for info in lost, of_sibling:
+            self.assertIn("undone", host.call_session("wait", info.position, code=1))
         status = host.ask("status till")[0]
-        self.assertEqual([each["incarnation"] for each in status["ancestors"]], [f"{early.incarnation:016x}"])
-        self.assertNotIn(int(status["incarnation"], 16), (0, early.incarnation, of_sibling.incarnation))
+        self.assertEqual([each["incarnation"] for each in status["ancestors"]], [early.incarnation])
+        self.assertNotIn(status["incarnation"], ("0" * 16, early.incarnation, of_sibling.incarnation))
 
     def test_a_cursor_and_an_archive_of_another_restore_are_refused_at_equal_positions(self):
         host = self.host

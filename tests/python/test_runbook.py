@@ -7,10 +7,10 @@ from typing import Iterator
 
 from manual import RUNBOOK
 from runbook_scene import RunbookScene
-from scene import (BUILD, LARGE_PAYMENT, Group, Host, flip_bit, main, open_accounts, pay_from_flipped_balance, payment,
-                   run, until)
+from scene import (BUILD, LARGE_PAYMENT, Group, Host, find_obstacle, flip_bit, main, open_accounts,
+                   pay_from_flipped_balance, payment, run, until)
 
-from casbook import Book, Level, Payment, Refused
+from casbook import Transfer, Unresolved
 
 
 class Runbook(RunbookScene):
@@ -140,12 +140,12 @@ class Runbook(RunbookScene):
 
 def fill_the_ring(host: Host, ids: Iterator[int]) -> bool:
     """Pays until a payment is refused, and returns whether for backpressure."""
-    with Book.attach("till", host.shm) as book:
+    with host.open_client("memory", timeout=0.2) as client:
         try:
             for id in ids:
-                book.pay(Payment(str(id), reference="x" * 140).debit("bank", 1).credit("bob", 1), level=Level.MEMORY)
-        except Refused as refusal:
-            return refusal.code == "backpressure"
+                client.pay(Transfer(str(id), "EUR").describe("x" * 140).debit("bank", 1).credit("bob", 1))
+        except Unresolved as refusal:
+            return find_obstacle(refusal) == "backpressure"
     return False
 
 

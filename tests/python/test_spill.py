@@ -7,11 +7,12 @@ import shutil
 import signal
 import struct
 
-from scene import Group, Scene, main, need, open_accounts, payment, run, until
-from small_table import TABLE, SmallHost, patiently, sale
+from many_requests import pay_together
+from scene import Group, Scene, find_obstacle, main, need, open_accounts, payment, run, until
+from small_table import TABLE, SmallHost, name_id, pay_sales, sale
 
 import casbook
-from casbook import Book, Level, Payment, Request
+from casbook import Transfer
 
 
 def flip_byte(path, at):
@@ -43,39 +44,35 @@ class Spill(Scene):
         open_accounts(group)
         return group
 
-    def attach(self, host):
-        book = Book.attach("till", host.shm)
-        self.addCleanup(book.close)
-        return book
+    def open_client(self, host, level="durable"):
+        return self.enterContext(host.open_client(level))
 
-    def pay_more(self, host, count=5 * TABLE, durable_every=200):
+    def pay_more(self, host, count=5 * TABLE):
         """Returns when all of them are durable."""
-        with Book.attach("till", host.shm) as book:
-            end = len(self.positions) + count
-            for n in range(len(self.positions), end):
-                level = Level.BEST if n % durable_every == 0 or n == end - 1 else Level.MEMORY
-                self.positions[n] = patiently(lambda: book.pay(sale(n), level=level, timeout=30)).position
+        numbers = range(len(self.positions), len(self.positions) + count)
+        self.positions.update(zip(numbers, (receipt.position for receipt in pay_sales(host, numbers))))
 
     def expect_all_remembered(self, host):
-        with Book.attach("till", host.shm) as book:
+        with host.open_client("memory") as client:
             for n, position in self.positions.items():
-                again = patiently(lambda: book.pay(sale(n), level=Level.MEMORY))
+                again = client.pay(sale(n))
                 self.assertEqual((again.replayed, again.position), (True, position), n)
-            self.assert_code("payment_conflict", book.pay, sale(1, 2))
-            self.assertEqual(book.balance("alice").available, len(self.positions))
+            self.assert_code("payment_conflict", client.pay, sale(1, 2))
+            self.assertEqual(client.read_account("alice").available, len(self.positions))
 
     def assert_code(self, code, call, *arguments, **options):
         with self.assertRaises(casbook.Error) as caught:
             call(*arguments, **options)
-        self.assertEqual(caught.exception.code, code, caught.exception)
+        self.assertEqual(find_obstacle(caught.exception), code, caught.exception)
 
-    def fill_table(self, book):
-        """Pays until the book refuses, and returns the refusal."""
-        for n in itertools.count(len(self.positions)):
-            try:
-                self.positions[n] = book.pay(sale(n), level=Level.MEMORY).position
-            except casbook.Error as error:
-                return error
+    def fill_table(self, host):
+        """Pays until the book has refused a payment for a while, and returns the refusal."""
+        with host.open_client("memory", timeout=0.3) as client:
+            for n in itertools.count(len(self.positions)):
+                try:
+                    self.positions[n] = client.pay(sale(n)).position
+                except casbook.Error as error:
+                    return error
 
     def test_ids_outlast_reboots_a_resize_and_a_restore(self):
         self.folder = self.make_folder("/var/tmp")  # a real disk, which has direct I/O
@@ -124,13 +121,12 @@ class Spill(Scene):
         points = "spill_before_publish", "spill_after_publish"
         for point, loses_memory in itertools.product(points, (False, True)):
             host.start_with_fault(f"{point}:5:kill")
-            with Book.attach("till", host.shm) as book:
-                until(lambda: self.fill_table(book) and host.daemon.poll() is not None, host.daemon.said)
+            until(lambda: self.fill_table(host) and host.daemon.poll() is not None, host.daemon.said)
             self.assertEqual(host.daemon.returncode, -signal.SIGKILL, host.daemon.said())
             if loses_memory:
                 host.clear_shm()
             host.start()
-            paid = self.attach(host).balance("alice").available
+            paid = int(host.ask("balance till alice")[0]["available"].replace(".", ""))
             self.positions = dict(itertools.islice(self.positions.items(), paid))
             self.pay_more(host, 1)
             host.daemon.stop()
@@ -141,7 +137,7 @@ class Spill(Scene):
         self.pay_more(host)
         host.daemon.pause()
         paid = len(self.positions)
-        self.assertEqual(self.fill_table(self.attach(host)).code, "backpressure")
+        self.assertEqual(find_obstacle(self.fill_table(host)), "backpressure")
         self.assertGreater(len(self.positions), paid)
         self.expect_all_remembered(host)
         host.daemon.send_signal(signal.SIGCONT)
@@ -150,36 +146,36 @@ class Spill(Scene):
     def test_spilling_continues_while_payers_hold_all_sessions(self):
         host = self.serve()
         with self.assertRaises(casbook.Error) as caught:
-            books = []
+            clients = []
             while True:
-                books.append(self.attach(host))
-                patiently(lambda: books[-1].pay(Payment("each").debit("bank", 1).credit("bob", 1)))
-        self.assertEqual(caught.exception.code, "sessions_full")
+                clients.append(self.open_client(host, "memory"))
+                clients[-1].pay(Transfer("each", "EUR").debit("bank", 1).credit("bob", 1), timeout=0.5)
+        self.assertEqual(find_obstacle(caught.exception), "sessions_full")
         for n in range(5 * TABLE):
-            self.positions[n] = patiently(lambda: books[0].pay(sale(n), level=Level.MEMORY)).position
-        for book in books:
-            book.close()
+            self.positions[n] = clients[0].pay(sale(n)).position
+        for client in clients:
+            client.close()
         self.expect_all_remembered(host)
 
     def test_card_sales_and_refunds_never_fill_the_table_of_holds(self):
         host = self.serve()
-        book = self.attach(host)
+        client = self.open_client(host)
         count = 10 * host.ask("status till")[0]["holds_max"]
         for n in range(count):
-            patiently(lambda: book.hold(Payment(f"hold{n}").debit("bank", 10), 3600, level=Level.MEMORY))
-            patiently(lambda: book.capture(f"hold{n}", Payment(f"sale{n}").debit("bank", 10).credit("bob", 10)))
-            patiently(lambda: book.refund(f"sale{n}", Payment(f"back{n}"), 3))
-            patiently(lambda: book.refund(f"sale{n}", Payment(f"more{n}"), 1))
+            client.pay(Transfer.hold(f"hold{n}", "EUR", 3600).debit("bank", 10))
+            client.pay(Transfer.capture(f"sale{n}", "EUR", f"hold{n}").debit("bank", 10).credit("bob", 10))
+            client.pay(Transfer.refund(f"back{n}", "EUR", f"sale{n}", amount=3))
+            client.pay(Transfer.refund(f"more{n}", "EUR", f"sale{n}", amount=1))
         for has_lost_runs in False, True:
             if has_lost_runs:
                 host.daemon.stop()
                 shutil.rmtree(host.runs)
-                book = self.attach(host.reboot())
+                client = self.open_client(host.reboot())
                 host.daemon.await_words("event=ids_repaired")
-            self.assert_code("hold_ended", book.void, "hold0")
-            self.assert_code("refund_exceeded", book.refund, "sale0", Payment("excess"), 7)
-        book.refund("sale0", Payment("rest"))
-        self.assertEqual(book.balance("bob").available, 6 * count - 6)
+            self.assert_code("hold_ended", client.pay, Transfer.void_hold("hold0"))
+            self.assert_code("refund_exceeded", client.pay, Transfer.refund("excess", "EUR", "sale0", amount=7))
+        client.pay(Transfer.refund("rest", "EUR", "sale0"))
+        self.assertEqual(client.read_account("bob").available, 6 * count - 6)
 
     def test_a_damaged_run_is_rebuilt_from_the_archive(self):
         host = self.serve()
@@ -195,21 +191,21 @@ class Spill(Scene):
     def test_a_run_is_rebuilt_whole_after_the_tables_have_shrunk(self):
         host = self.serve()
         host.run(f"resize till --payments {10 * TABLE} --holds 20000")
-        book = self.attach(host)
+        client = self.open_client(host)
         lists = [range(first, first + 8) for first in range(0, 1600, 8)]
         for numbers in lists:
-            patiently(lambda: book.pay_linked([Payment(f"sold{n}").debit("bank", 1).credit("bob", 1) for n in numbers]))
-            patiently(lambda: book.pay_linked([Request.refund(f"sold{n}", Payment(f"back{n}")) for n in numbers]))
+            client.pay_linked([Transfer(f"sold{n}", "EUR").debit("bank", 1).credit("bob", 1) for n in numbers])
+            client.pay_linked([Transfer.refund(f"back{n}", "EUR", f"sold{n}") for n in numbers])
         while host.run(f"resize till --payments {TABLE} --holds 1000", None).returncode:
             self.pay_more(host, TABLE // 2)
         self.pay_more(host, 3 * TABLE)
         host.daemon.stop()
         shutil.rmtree(host.runs)
         host.reboot().daemon.await_words("event=ids_repaired")
-        book = self.attach(host)
+        client = self.open_client(host)
         for n in itertools.chain(*lists):
-            self.assertTrue(book.pay(Payment(f"sold{n}").debit("bank", 1).credit("bob", 1)).replayed, n)
-        self.assert_code("refund_exceeded", book.refund, "sold0", Payment("again"), 1)
+            self.assertTrue(client.pay(Transfer(f"sold{n}", "EUR").debit("bank", 1).credit("bob", 1)).replayed, n)
+        self.assert_code("refund_exceeded", client.pay, Transfer.refund("again", "EUR", "sold0", amount=1))
         entries, ids = struct.unpack_from("<2Q", host.list_runs()[0].read_bytes(), 48)
         self.assertEqual(entries - ids, 1600, "the refunded sums in the rebuilt run")
         count = 2 * 1600 + len(self.positions)
@@ -218,11 +214,14 @@ class Spill(Scene):
     def test_a_full_table_of_ids_does_not_prevent_a_resize_of_another(self):
         host = self.serve()
         host.runs.symlink_to("missing/ids")  # No run can be written.
-        with Book.attach("till", host.shm) as book:
-            for first in range(0, 5 * TABLE, 100):
-                for n, result in enumerate(book.pay_batch([sale(first + n) for n in range(100)]), first):
-                    if not isinstance(result, casbook.Error):
-                        self.positions[n] = result.position
+        for first in range(0, 5 * TABLE, 500):
+            pay_together(host, map(sale, range(first, first + 500)), "memory", timeout=0.2)
+        # An attempt that was under way at its timeout may have paid, so the statement says which have.
+        with host.open_client() as client:
+            client.read_account("alice")  # It waits until the payments are durable.
+            paid = {line.id: line.position for page in client.statement("alice", count=1000) for line in page.items}
+        self.positions = {n: paid[name_id(n)] for n in range(5 * TABLE) if name_id(n) in paid}
+        self.assertGreater(len(self.positions), TABLE)
         self.assertLess(len(self.positions), 4 * TABLE)
         host.run("resize till --accounts 3000")
         host.run("fsck till")
@@ -232,33 +231,36 @@ class Spill(Scene):
 
     def test_full_tables_of_holds_and_leases_do_not_prevent_a_resize_of_another(self):
         host = SmallHost(self)
-        with Book.create("till", host.shm, accounts=10, payments=20 * TABLE, holds=1000, leases=256) as book:
-            open_accounts(host)
-            holds, leases = [], {}
-            for n in range(4000):
-                with contextlib.suppress(casbook.Error):
-                    book.hold(Payment(n + 1).debit("bank", 1), 3600)
-                    holds.append(n + 1)
-                with contextlib.suppress(casbook.Error):
-                    leases[f"lease{n}"] = book.lease(f"lease{n}", ttl=3600).__enter__()
-            self.assertLess(max(len(holds), len(leases)), 4000)
-            host.run("resize till --accounts 3000")
-            host.run("fsck till")
-            resized = self.attach(host)
-            for name in leases:
-                self.assert_code("lease_held", resized.lease(name).__enter__)
-            for hold in holds:
-                resized.void(hold)
-            self.assertEqual(resized.balance("bank").held, 0)
+        host.run(f"create till --accounts 10 --payments {20 * TABLE} --holds 1000 --leases 256")
+        open_accounts(host)
+        client = self.open_client(host, "memory")
+        holds, leases = [], []
+        for n in range(4000):
+            with contextlib.suppress(casbook.Error):
+                client.pay(Transfer.hold(n + 1, "EUR", 3600).debit("bank", 1))
+                holds.append(n + 1)
+            with contextlib.suppress(casbook.Error):
+                self.enterContext(client.lease(f"lease{n}", ttl=3600))
+                leases.append(f"lease{n}")
+        self.assertLess(max(len(holds), len(leases)), 4000)
+        self.assertGreater(min(len(holds), len(leases)), 100)
+        host.run("resize till --accounts 3000")
+        host.run("fsck till")
+        resized = self.open_client(host, "memory")
+        for name in leases:
+            self.assert_code("lease_held", resized.lease(name).__enter__)
+        for hold in holds:
+            resized.pay(Transfer.void_hold(hold))
+        self.assertEqual(resized.read_account("bank").held, 0)
 
     def test_the_audit_names_an_id_that_was_executed_twice(self):
         host = self.serve()
         self.pay_more(host)
         self.assertEqual(host.ask("audit till --ids")[0]["ids"], {"in_book": 5 * TABLE, "in_history": 5 * TABLE})
-        book = self.attach(host)
+        client = self.open_client(host)
         for n in range(2, 5 * TABLE, 4):
             erase_filter(host)
-            again = patiently(lambda: book.pay(sale(n)))
+            again = client.pay(sale(n))
             if not again.replayed:
                 break
         expected = f'payment ID "s{n}" was executed twice, at positions {self.positions[n]} and {again.position}'
@@ -293,9 +295,9 @@ class Spill(Scene):
         lost = host.list_runs()[0]
         kept = lost.rename(self.folder / "kept")
         host.reboot().await_trouble("ids_unreadable")
-        book = self.attach(host)
+        client = self.open_client(host)
         for n in 1, len(self.positions):
-            self.assert_code("backpressure", book.pay, sale(n))
+            self.assert_code("backpressure", client.pay, sale(n), timeout=0.3)
         self.assertIn(lost.name, host.run("health till", 1).stdout)
         self.assertIn("incomplete", host.run(f"backup till {self.folder}/backup", None).stderr)
         kept.rename(lost)
@@ -345,10 +347,9 @@ class Spill(Scene):
         host.runs.mkdir()
         run("mount", "-t", "tmpfs", "-o", "size=8k", "none", host.runs)
         self.addCleanup(run, "umount", "--lazy", host.runs)
-        book = self.attach(host)
-        until(lambda: "to disk" in str(self.fill_table(book)))
+        until(lambda: "to disk" in str(self.fill_table(host)))
         host.await_trouble("ids_not_spilled")
-        self.assertEqual(self.fill_table(book).code, "backpressure")
+        self.assertEqual(find_obstacle(self.fill_table(host)), "backpressure")
         run("mount", "-o", "remount,size=16m", host.runs)
         self.pay_more(host)
         host.await_trouble("ids_not_spilled", False)
@@ -372,7 +373,7 @@ class Spill(Scene):
         host.daemon.end()
         # A payer evicts any spilled entry of a bucket, so one in a thousand such IDs is still in the table.
         self.assertEqual(set(map(retry_without_runs, old_ids)) - {"replayed"}, {"backpressure"})
-        self.assertEqual(self.attach(host).balance("bob").available, 100 * len(old_ids))
+        self.assertEqual(self.open_client(host, "memory").read_account("bob").available, 100 * len(old_ids))
 
     def hand_over(self, group, host):
         until(lambda: host.leads() or not group.leader().run(f"cluster transfer till {host.node}", None))
@@ -383,7 +384,9 @@ class Spill(Scene):
         late = group.follower()
         late.daemon.end()
         for _ in range(3):
-            self.pay_more(group.leader(), 1200, durable_every=1)  # each takes a block of a segment
+            with group.leader().open_client() as client:
+                for n in range(len(self.positions), len(self.positions) + 1200):  # each takes a block of a segment
+                    self.positions[n] = client.pay(sale(n)).position
             group.leader().run("checkpoint till")
         late.reboot().daemon.await_words("event=copy_installed")
         self.hand_over(group, late)

@@ -5,10 +5,11 @@ import signal
 import time
 from typing import Any
 
+from many_requests import import_accounts
 from payment_files import HEADER
 from scene import BUILD, Group, Host, Scene, main, open_accounts, payment, run, until
 
-from casbook import Book, Error, Level, Payment
+from casbook import Error, Transfer
 from steady_payer import SteadyPayer
 
 
@@ -21,9 +22,9 @@ def status(host: Host) -> Any:
 
 
 def open_many(host, count):
-    with Book.attach("till", host.shm) as book:
+    with host.open_client() as client:
         for number in range(count):
-            book.open_account(f"a{number}", "EUR")
+            client.open_account(f"a{number}", "EUR")
 
 
 def take_memory(host):
@@ -32,10 +33,14 @@ def take_memory(host):
     run("fallocate", "-l", room.f_bavail * room.f_frsize - (128 << 10), host.shm / "other")
 
 
+def hold(id):
+    return Transfer.hold(id, "EUR", 600).debit("bank", 1)
+
+
 def hold_many(host, count):
-    with Book.attach("till", host.shm) as book:
+    with host.open_client("memory") as fast, host.open_client() as durable:
         for number in range(count):
-            book.hold(Payment(f"h{number}").debit("bank", 1), 600, level=Level.MEMORY if number % 50 else Level.DURABLE)
+            (fast if number % 50 else durable).pay(hold(f"h{number}"))
 
 
 class TableGrowth(Scene):
@@ -59,7 +64,6 @@ class TableGrowth(Scene):
                 self.addCleanup(run, "umount", "--lazy", host.shm)
         group.configure()
         for host in group:
-            host.configure("forward = true")
             host.start()
         open_accounts(group)
         for host in group:
@@ -74,15 +78,15 @@ class TableGrowth(Scene):
     def test_accounts_and_ledgers_never_fill_while_a_payer_pays(self) -> None:
         host = self.growing_host()
         payer = SteadyPayer(host)
-        with Book.attach("till", host.shm) as book:
+        with host.open_client() as client:
             for number in range(300):
-                book.open_account(f"a{number}", "EUR")
+                client.open_account(f"a{number}", "EUR")
             for name in "CZK", "USD", "JPY":
-                book.open_ledger(name, 2)
+                client.open_ledger(name, 2)
         until(lambda: status(host)["ledgers_max"] == 8)
         payer.await_payments()
         paid = payer.stop()
-        self.assertEqual((payer.errors, payer.book.balance("alice").available), ({}, paid))
+        self.assertEqual((payer.errors, payer.client.read_account("alice").available), ({}, paid))
         self.assertEqual((status(host)["term"], host.daemon.count("book_resized")), ("1", 0))
         host.daemon.end()
         host.clear_shm()
@@ -103,25 +107,25 @@ class TableGrowth(Scene):
 
     def test_holds_and_leases_grow_before_they_are_full(self) -> None:
         host = self.growing_host()
-        with Book.attach("till", host.shm) as book, contextlib.ExitStack() as held:
-            leases = [held.enter_context(book.lease(f"l{number}", ttl=60)) for number in range(5)]
+        with host.open_client() as client, contextlib.ExitStack() as held:
+            leases = [held.enter_context(client.lease(f"l{number}", ttl=60)) for number in range(5)]
             for number in range(749):
-                book.hold(Payment(f"h{number}").debit("bank", 1), 600, level=Level.MEMORY)
+                client.pay(hold(f"h{number}"))
             time.sleep(0.5)
             self.assertEqual(host.daemon.count("table_growing"), 0)
-            book.hold(Payment("last").debit("bank", 1), 600)
+            client.pay(hold("last"))
             until(lambda: status(host)["holds_max"] == 2000)
-            leases.append(held.enter_context(book.lease("last", ttl=60)))
+            leases.append(held.enter_context(client.lease("last", ttl=60)))
             until(lambda: status(host)["leases_max"] == 16)
-            book.capture("h0", Payment("c").debit("bank", 1).credit("bob", 1).guard(leases[0]))
+            client.pay(Transfer.capture("c", "EUR", "h0").debit("bank", 1).credit("bob", 1).guard(leases[0]))
             self.assertTrue(all(lease.held for lease in leases))
         self.assertEqual(status(host)["holds_open"], 749)
 
     def test_without_the_key_nothing_grows(self) -> None:
         host = self.growing_host(0)
-        with Book.attach("till", host.shm) as book, self.assertRaises(Error) as refused:
+        with host.open_client() as client, self.assertRaises(Error) as refused:
             for number in range(14):
-                book.open_account(f"a{number}", "EUR")
+                client.open_account(f"a{number}", "EUR")
         self.assertEqual((refused.exception.code, status(host)["accounts_max"]), ("book_full", 16))
         self.assertEqual(host.daemon.count("table_"), 0)
 
@@ -129,9 +133,9 @@ class TableGrowth(Scene):
         host = self.growing_host()
         limit = status(host)["bytes"] + (1 << 20)
         self.set_memory_max(host, '"1GiB"', limit)
-        with Book.attach("till", host.shm) as book, self.assertRaises(Error) as refused:
+        with host.open_client() as client, self.assertRaises(Error) as refused:
             for number in range(100_000):
-                book.open_account(f"a{number}", "EUR")
+                client.open_account(f"a{number}", "EUR")
         self.assertEqual(refused.exception.code, "book_full")
         full = status(host)
         self.assertTrue(limit - 400 * full["accounts_max"] < full["bytes"] <= limit, full)
@@ -171,7 +175,7 @@ class TableGrowth(Scene):
         host = self.growing_host()
         run(BUILD / "tests/python/stuck_subscriber", host.shm)
         before = status(host)
-        with Book.attach("till", host.shm) as book, book.lease("first", ttl=600):
+        with host.open_client() as client, client.lease("first", ttl=600):
             owned, = host.ask("lease list till")
             for number in range(50):
                 host.run(f"lease acquire till l{number} --ttl 10m")
@@ -190,8 +194,7 @@ class TableGrowth(Scene):
 
     def test_a_table_grows_beyond_its_addresses_by_a_resize(self):
         host = self.growing_host()
-        with Book.attach("till", host.shm) as book:
-            book.open_accounts([f"a{number}" for number in range(40_000)], "EUR")
+        import_accounts(host, (f"a{number}" for number in range(40_000)))
         self.assertEqual((status(host)["accounts"], host.daemon.count("book_resized")), (40_003, 1))
         host.run("fsck till")
 
@@ -323,15 +326,9 @@ class TableGrowth(Scene):
             until(lambda: status(host)["accounts_max"] == 64)
         before = sum(payer.paid for payer in payers)
         until(lambda: sum(payer.paid for payer in payers) > before + 5)
+        paid = sum(payer.stop() for payer in payers)
         for payer in payers:
-            payer.stop()
-        # The last attempt of each payer may have been paid without a receipt.
-        for payer in payers:
-            group.run(f"pay till --id {payer.prefix}-{payer.paid} --debit bank --credit alice --amount 0.01 "
-                      "--ledger EUR --durable")
-        for payer in payers:
-            until(lambda: payer.book.balance("alice").available == sum(each.paid + 1 for each in payers))
-            self.assertNotIn("book_moved", payer.errors)
+            self.assertEqual((payer.errors, payer.client.read_account("alice").available), ({}, paid))
         for host in group:
             self.assertEqual(host.daemon.count("table_not_growing|book_diverged|config_differs"), 0)
 

@@ -1,6 +1,7 @@
 """Adapts scripts/harness to unittest: a base class, hosts with the book "till", and shared fixtures."""
 import datetime
 import os
+import re
 import shutil
 import signal
 import sys
@@ -26,7 +27,7 @@ from harness.process import Process, run
 from harness.workspace import make_folder
 
 if TYPE_CHECKING:
-    from casbook import Client
+    from casbook import Client, Error
 
 # The tests import these names from here.
 __all__ = ["PATIENCE", "REDIS_PORT", "Etcd", "Gateway", "Group", "Process", "own_address", "run", "until",
@@ -76,6 +77,10 @@ class Host(harness.host.Host):
 
         return Client(self.book, directory=self.shm, level=Level[level.upper()], **options)
 
+    def call_session(self, *words: object, code: int | None = 0) -> str:
+        """Returns what tests/python/session_calls.cc prints."""
+        return str(run(BUILD / "tests/python/session_calls", self.shm, *words, code=code).stdout)
+
     def require_password(self) -> None:
         """Configures PASSWORD as that of the page and the metrics. Call it before start()."""
         file = write_secret(self.folder / "page.password", PASSWORD + "\n")
@@ -113,6 +118,12 @@ def payment(id: object, level: str = "--durable --timeout 30s", to: str = "alice
 
 
 LARGE_PAYMENT = "pay till --id large --debit bank --credit alice --amount 76543219.87 --ledger EUR --durable"
+
+
+def find_obstacle(error: "Error") -> str:
+    """Returns the code that has held a request up, even if its timeout came in the middle of another attempt."""
+    earlier = re.search(r"an attempt failed with (\w+)", str(error))
+    return earlier[1] if earlier else str(error.code)
 
 
 def mark_time() -> str:

@@ -27,7 +27,7 @@ template <class T>
 T must(Result<T> result) {
   if (!result) {
     const Error& error = result.error();
-    std::println("position={} {}", error.position.value, error.message());
+    std::println("position={} {}", error.position, error.message());
     std::exit(1);
   }
   if constexpr (!std::is_void_v<T>) return std::move(*result);

@@ -8,6 +8,7 @@ import stat
 import struct
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from scene import Host, Scene, find_obstacle, main, open_accounts, until
 
@@ -28,11 +29,12 @@ def refund(id, of, amount=None):
 
 def empty_ring(host, name, count=9000):
     with host.open_client("memory") as client:
-        for n in range(count - 1):
+        first = pay(client, f"{name}0", "bob").position
+        for n in range(1, count - 1):
             pay(client, f"{name}{n}", "bob")
     with host.open_client() as client:
         pay(client, f"{name}{count - 1}", "bob")
-    assert not host.ask(f"payment show till {name}0 --recent")[0]["record_held"]
+    assert "overrun" in host.run(f"log till --csv --from {first}", 1).stderr
 
 
 def pay_sales(client, first, count):
@@ -186,17 +188,21 @@ class History(Scene):
         client = self.open_client(host)
         pay_sales(client, 0, 1)
         empty_ring(host, "a")
-        hasty = self.enterContext(host.open_client("memory", timeout=0.5))
+
+        def refund_in_vain(of):
+            with host.open_client("memory", timeout=3) as own:  # It gives up its first search after 2 s.
+                self.assert_code("wait_timeout", own.pay, refund("back", of))
+
         host.daemon.pause()
-        self.assert_code("wait_timeout", read_page, hasty)
-        self.assert_code("wait_timeout", hasty.pay, refund("back", "sale0"))
-        self.assert_code("wait_timeout", hasty.pay, refund("back", "unknown"))
+        self.assert_code("wait_timeout", read_page, client, timeout=0.1)
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(refund_in_vain, ["sale0", "unknown"]))
         host.daemon.end(signal.SIGKILL)
+        hasty = self.enterContext(host.open_client("memory", timeout=0.5))
         self.assert_code("not_served", hasty.find_payment, "sale0")
         error = self.assert_code("not_served", hasty.pay, refund("back", "sale0"))
         self.assertTrue(error.must_retry)
         self.assertIn("overrun", host.call_session("history", "alice", 0, code=1))
-        hasty.close()
         host.start()
         client.pay(refund("back", "sale0"))
         self.assertEqual(client.read_account("alice").available, 0)
@@ -229,10 +235,10 @@ class History(Scene):
         (host.shm / "casbook.till").chmod(0o640)
         until(lambda: path.exists() and stat.S_IMODE(path.stat().st_mode) == 0o660)
         for request in b"\xff" * 224, struct.pack("<QQ", 1, 9).ljust(224, b"\xff"):
-            with socket.socket(socket.AF_UNIX) as client:
-                client.connect(str(path))
-                client.sendall(request)
-                self.assertNotEqual(client.recv(8), bytes(8))
+            with socket.socket(socket.AF_UNIX) as raw:
+                raw.connect(str(path))
+                raw.sendall(request)
+                self.assertNotEqual(raw.recv(8), bytes(8))
         self.assertEqual(list_ids(client), ["sale0"])
 
     def test_the_library_does_not_ask_a_user_who_may_not_write_the_book(self):

@@ -122,6 +122,7 @@ class OldRefunds(Scene):
             os.close(number)
 
     def test_idle_connections_keep_no_reader_out(self):
+        self.host.run("resize till --sessions 128")
         clients = [self.connect() for _ in range(100)]
         for n, client in enumerate(2 * clients):
             self.assertEqual(client.find_payment(name_id(n), timeout=10).postings[0].amount, n + 1)

@@ -234,14 +234,14 @@ class Spill(Scene):
         host.run(f"create till --accounts 10 --payments {20 * TABLE} --holds 1000 --leases 256")
         open_accounts(host)
         client = self.open_client(host, "memory")
-        holds, leases = [], []
+        holds, leases = [], {}
         for n in range(4000):
             with contextlib.suppress(casbook.Error):
                 client.pay(Transfer.hold(n + 1, "EUR", 3600).debit("bank", 1))
                 holds.append(n + 1)
             with contextlib.suppress(casbook.Error):
-                self.enterContext(client.lease(f"lease{n}", ttl=3600))
-                leases.append(f"lease{n}")
+                (lease := client.lease(f"lease{n}", ttl=3600)).__enter__()
+                leases[f"lease{n}"] = lease
         self.assertLess(max(len(holds), len(leases)), 4000)
         self.assertGreater(min(len(holds), len(leases)), 100)
         host.run("resize till --accounts 3000")

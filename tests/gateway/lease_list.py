@@ -8,7 +8,7 @@ from cases import BookCase
 from forwarding import ForwardingCase, ForwardingHost
 from owned_locks import FOREVER, join_line
 from remote_commands import casbook, url_of
-from scene import until
+from scene import BUILD, Process, until
 
 SUFFIX = " #0123456789abcdef"
 
@@ -38,9 +38,10 @@ class Holders(BookCase):
             self.redis("CASBOOK.UNLOCK payouts next")
 
     def test_the_book_names_a_process_whose_value_does_not(self):
-        with self.host.open_client() as client, client.lease("job", ttl=600, value="nightly"):
-            self.assertEqual(list_leases(self.host, "host", "pid"), [[socket.gethostname(), os.getpid()]])
-            self.assertEqual(list_leases(url_of(self.gateway), "host", "pid"), [[None, os.getpid()]])
+        holder = Process(self, BUILD / "tests/python/session_calls", self.host.shm, "b", "lease", "job")
+        holder.await_words("holding")
+        self.assertEqual(list_leases(self.host, "host", "pid"), [[socket.gethostname(), holder.pid]])
+        self.assertEqual(list_leases(url_of(self.gateway), "host", "pid"), [[None, holder.pid]])
 
     def test_parts_and_counts_are_folded_into_a_row_whose_name_revokes_it(self):
         key, description = "k" * 200, "web-1 pid 42 " + "v" * 150

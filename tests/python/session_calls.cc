@@ -1,11 +1,15 @@
-// Makes one call that only Book and Session have, in the book "till". Prints the answer, or prints
-// the error and exits with 1.
+// Usage: session_calls DIRECTORY BOOK CALL. Makes a call that only Book and Session have, and
+// prints its answer. After an error it prints that, and exits with 1. The calls are:
 //
-//   session_calls DIRECTORY save ID FILE    writes the lookup of a payment, and prints its incarnation
-//   session_calls DIRECTORY refund ID FILE  refunds 10 of the payment in the file, under this ID
-//   session_calls DIRECTORY refund-bare ID FILE  does that without the payment's incarnation
-//   session_calls DIRECTORY wait POSITION
-//   session_calls DIRECTORY history ACCOUNT POSITION
+//   save ID FILE              writes the lookup of a payment, and prints its incarnation
+//   refund ID FILE            refunds 10 of the payment in the file, under this ID
+//   refund-bare ID FILE       does the same without the payment's incarnation
+//   wait POSITION             waits until the position is durable
+//   history ACCOUNT POSITION  prints the IDs of the account's payments from that position on
+//   lease NAME                holds a lease without a value until the process is killed
+#include <unistd.h>
+
+#include <cstdio>
 #include <cstdlib>
 #include <fstream>
 #include <print>
@@ -52,20 +56,30 @@ void print_history(const Book& book, const AccountId& id, Position from) {
     std::println("{}", line.payment.id.value.text());
 }
 
+void hold_lease(Book& book, const std::string& name) {
+  Session session = must(book.open_session());
+  must(session.try_acquire(name, {.ttl = std::chrono::hours(1)}));
+  std::println("holding");
+  std::fflush(stdout);
+  pause();
+}
+
 }  // namespace
 
 int main(int count, char** arguments) {  // NOLINT(bugprone-exception-escape)
   const std::vector<std::string> words(arguments, arguments + count);
-  Book book = must(Book::attach("till", words.at(1)));
-  const std::string& call = words.at(2);
+  Book book = must(Book::attach(words.at(2), words.at(1)));
+  const std::string& call = words.at(3);
   if (call == "save")
-    save(book, *PaymentId::parse(words.at(3)), words.at(4));
+    save(book, *PaymentId::parse(words.at(4)), words.at(5));
   else if (call == "refund" || call == "refund-bare")
-    refund(book, *PaymentId::parse(words.at(3)), words.at(4), call == "refund");
+    refund(book, *PaymentId::parse(words.at(4)), words.at(5), call == "refund");
   else if (call == "wait")
-    must(book.wait({std::stoull(words.at(3))}, Level::durable, kTimeout));
+    must(book.wait({std::stoull(words.at(4))}, Level::durable, kTimeout));
   else if (call == "history")
-    print_history(book, *AccountId::parse(words.at(3)), {std::stoull(words.at(4))});
+    print_history(book, *AccountId::parse(words.at(4)), {std::stoull(words.at(5))});
+  else if (call == "lease")
+    hold_lease(book, words.at(4));
   else
     return 2;
 }

@@ -70,9 +70,11 @@ class ToPostgres(Scene):
     def test_each_kind_of_record_is_in_its_table(self) -> None:
         host, hold = unserved_host(self), "0a1b2c3d-0000-4000-8000-00000000abcd"
         client = self.enterContext(host.open_client("memory"))
-        for odd in "\udce4", "\\xe4", "ä'; --":
+        host.run("account open till \udce4 --ledger EUR")  # A client takes only IDs that are valid Unicode.
+        for odd in "\\xe4", "ä'; --":
             client.open_account(odd, "EUR")
-        client.pay(Transfer("in", "EUR").describe('"a"\t\\', user_data=2**64).debit("bank", 2**62).credit("alice", 2**62))
+        large = Transfer("in", "EUR").debit("bank", 2**62).credit("alice", 2**62)
+        client.pay(large.describe('"a"\t\\', user_data=2**64))
         for id, ttl in (hold, 3600), ("voided", 3600), ("open", math.inf), ("due", 0.001):
             client.pay(Transfer.hold(id, "EUR", ttl).debit("alice", 500))
         host.run(self.feed + " --once")
@@ -80,7 +82,7 @@ class ToPostgres(Scene):
         client.pay(Transfer.void_hold("voided"))
         until(lambda: host.run("hold expire till") and client.read_hold("due").state == "expired")
         client.pay(Transfer.refund("back", "EUR", "sale", amount=100))
-        client.pay_linked([Transfer(id, "EUR").debit("bob", 1).credit("\udce4", 1) for id in ("l1", "l2")])
+        host.run("payment link till --pay l1,bob,\udce4,0.01 --pay l2,bob,\udce4,0.01")
         self.assertRaises(Declined, client.pay, Transfer("refused", "EUR").debit("bob", 999).credit("bank", 999))
         client.change_account("bob", frozen="debits")
         self.sql("""DROP VIEW statements; ALTER TABLE feed DROP incarnation;

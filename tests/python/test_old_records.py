@@ -23,6 +23,12 @@ def rebuild(host, clock_ahead_ms=0):
     host.start()
 
 
+def is_refunded_in_part(host, original):
+    refusal = host.call_session("refund", "r1", original, code=None)
+    assert not refusal or "payment_window_full" in refusal, refusal
+    return not refusal
+
+
 class DueHolds(Scene):
     def place_holds(self, place):
         place.run(HOLD + " --id short --ttl 2s")
@@ -113,9 +119,7 @@ class LateDuplicates(Scene):
             self.assertEqual((shown["outcome"], shown["position"]), ("executed", position))
             self.assertEqual(shown["refused_later"]["outcome"], "insufficient_available")
             self.assertEqual(host.ask("payment show till sale --recent")[0]["outcome"], "insufficient_available")
-            in_part = "refund", "r1", original
-            refusal = until(lambda: "payment_window_full" not in (said := host.call_session(*in_part, code=None)) and [said])
-            self.assertEqual(refusal, [""])
+            until(lambda: is_refunded_in_part(host, original))
             until(lambda: host.run("refund till sale --id r2", None).returncode == 0)
             self.assertEqual(client.read_account("alice").available, 100)
             self.assertEqual(host.ask("refund till sale --id r3", 1)[0]["outcome"], "refund_exceeded")

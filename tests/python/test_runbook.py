@@ -1,5 +1,6 @@
 """Runs the blocks of engine/docs/runbook.md as they stand there, each in the state that it is for."""
 import contextlib
+import itertools
 import re
 import shutil
 from pathlib import Path
@@ -116,7 +117,7 @@ class Runbook(RunbookScene):
         self.follow("A full disk", {"each host, beforehand": [host], "that host": []}, RESERVE="32M")
         with contextlib.suppress(OSError):
             (host.folder / "other").write_bytes(bytes(16 << 20))
-        ids = iter(range(50000))
+        ids = itertools.count()
         until(lambda: fill_the_ring(host, ids) and "no_next_segment" in host.daemon.said(), host.daemon.said)
         self.follow("A full disk", {"each host, beforehand": [], "that host": [host]})
         until(lambda: host.run("health till", None).returncode == 0, host.daemon.said)

@@ -12,6 +12,8 @@ from scene import BUILD, Group, Host, Scene, main, open_accounts, payment, run, 
 from casbook import Error, Transfer
 from steady_payer import SteadyPayer
 
+ACCOUNTS_IN_PLACE = 16 << 10
+
 
 class SmallHost(Host):
     arena_limits = {**Host.arena_limits, "accounts": 16, "leases": 8, "holds": 1000}
@@ -25,6 +27,12 @@ def open_many(host, count):
     with host.open_client() as client:
         for number in range(count):
             client.open_account(f"a{number}", "EUR")
+
+
+def open_nearly_too_many(host):
+    """Grows the table of accounts to the end of its reserved addresses, and fills it to just below the next growth."""
+    import_accounts(host, (f"early{number}" for number in range(ACCOUNTS_IN_PLACE * 3 // 4 - 50)))
+    until(lambda: status(host)["accounts_max"] == ACCOUNTS_IN_PLACE)
 
 
 def take_memory(host):
@@ -50,15 +58,14 @@ class TableGrowth(Scene):
         open_accounts(host.start())
         return host
 
-    def host_of_fixed_size(self):
-        host = self.growing_host(0)
-        self.set_memory_max(host, "memory_max = 0", 'memory_max = "1GiB"')
+    def host_near_the_end_of_its_addresses(self):
+        open_nearly_too_many(host := self.growing_host())
         return host
 
-    def growing_cluster(self, memory_max="1GiB", has_own_memory=False):
+    def growing_cluster(self, has_own_memory=False):
         group = Group(SmallHost(self, node) for node in (1, 2, 3))
         for host in group:
-            host.configure_table("arena", memory_max=memory_max)
+            host.configure_table("arena", memory_max="1GiB")
             if has_own_memory:
                 run("mount", "-t", "tmpfs", "-o", "size=64m", "tmpfs", host.shm)
                 self.addCleanup(run, "umount", "--lazy", host.shm)
@@ -149,27 +156,27 @@ class TableGrowth(Scene):
         until(lambda: status(host)["accounts_max"] == 2 * full["accounts_max"])
 
     def test_a_failed_resize_is_not_repeated_at_once(self) -> None:
-        host = self.host_of_fixed_size()
+        host = self.host_near_the_end_of_its_addresses()
         (host.journal / "archive").write_text("not a directory")
-        host.run("ledger open till CZK --scale 2")
-        host.daemon.expect("event=table_not_growing.*subject=ledgers.*not a directory")
+        open_many(host, 100)
+        host.daemon.expect("event=table_not_growing.*subject=accounts.*not a directory")
         time.sleep(2.5)  # The daemon plans again every second.
         host.run(payment("p"))
         self.assertEqual([host.daemon.count(f"event={name}") for name in ("resize_failed", "table_not_growing")], [1, 1])
         (host.journal / "archive").unlink()
-        host.run("resize till --ledgers 9")
+        host.run(f"resize till --accounts {2 * ACCOUNTS_IN_PLACE}")
         host.daemon.expect("event=trouble_over trouble=table_not_growing")
 
-    def test_a_conversion_waits_for_a_subscriber_that_would_miss_records(self) -> None:
-        host = self.host_of_fixed_size()
+    def test_a_resize_waits_for_a_subscriber_that_would_miss_records(self) -> None:
+        host = self.host_near_the_end_of_its_addresses()
         term = status(host)["term"]
         run(BUILD / "tests/python/stuck_subscriber", host.shm)
-        host.run("ledger open till CZK --scale 2")
+        open_many(host, 100)
         host.daemon.expect("event=table_not_growing.*subscriber")
         self.assertIn("auditor", host.run("resize till --ledgers 9", None).stderr)
         self.assertEqual(status(host)["term"], term)
         host.run("unfollow till auditor")
-        until(lambda: status(host)["ledgers_max"] == 4)
+        until(lambda: status(host)["accounts_max"] == 2 * ACCOUNTS_IN_PLACE)
 
     def test_a_subscriber_and_the_owner_of_a_lease_notice_no_growth(self):
         host = self.growing_host()
@@ -185,12 +192,6 @@ class TableGrowth(Scene):
         after = status(host)
         self.assertEqual(after["term"], before["term"])
         self.assertGreater(int(next(each for each in after["followers"] if each["name"] == "auditor")["lag"]), 50)
-
-    def test_a_book_of_fixed_size_is_copied_once(self):
-        host = self.host_of_fixed_size()
-        self.assertEqual(host.daemon.count("book_resized"), 0)
-        open_many(host, 300)
-        self.assertEqual((status(host)["format"], host.daemon.count("book_resized")), (10, 1))
 
     def test_a_table_grows_beyond_its_addresses_by_a_resize(self):
         host = self.growing_host()
@@ -228,16 +229,14 @@ class TableGrowth(Scene):
             # No scan has touched a hole.
             until(lambda: (host.shm / "casbook.till").stat().st_blocks * 512 == status(host)["bytes"])
 
-    def test_a_cluster_of_fixed_size_is_copied_once(self):
-        group = self.growing_cluster(0)
+    def test_a_cluster_grows_beyond_its_addresses_by_one_resize(self):
+        group = self.growing_cluster()
         group.run(payment("before"))
-        for host in group:
-            self.set_memory_max(host, "memory_max = 0", 'memory_max = "1GiB"')
-        until(lambda: all(host.run("health till", None).returncode == 0 for host in group))
+        open_nearly_too_many(group.leader())
         open_many(group.follower(), 200)
         for host in group:
-            until(lambda: status(host)["accounts_max"] == 512)
-            self.assertEqual((status(host)["format"], host.daemon.count("book_resized")), (10, 1))
+            until(lambda: status(host)["accounts_max"] == 2 * ACCOUNTS_IN_PLACE)
+            self.assertEqual(host.daemon.count("book_resized"), 1)
             self.assertIn("before", host.run("history till alice").stdout)
 
     def test_a_table_grows_although_one_follower_lacks_memory(self):

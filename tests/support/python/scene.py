@@ -79,7 +79,7 @@ class Host(harness.host.Host):
 
     def call_session(self, *words: object, code: int | None = 0) -> str:
         """Returns what tests/python/session_calls.cc prints."""
-        return str(run(BUILD / "tests/python/session_calls", self.shm, *words, code=code).stdout)
+        return str(run(BUILD / "tests/python/session_calls", self.shm, self.book, *words, code=code).stdout)
 
     def require_password(self) -> None:
         """Configures PASSWORD as that of the page and the metrics. Call it before start()."""
@@ -136,7 +136,7 @@ def mark_time() -> str:
 
 def find_amount(host: Host, shown_by: str) -> int:
     """Returns the offset in the book's file of the amount 76543219.87 that this command prints."""
-    until(lambda: "76543219.87" in host.run(shown_by, None).stdout)
+    until(lambda: "76543219.87" in host.run(f"{shown_by} --memory", None).stdout)
     # The search changes bytes, so it works on a copy that no daemon compares.
     copy = host.scene.make_folder("/dev/shm") / "casbook.till"
     image = (host.shm / copy.name).read_bytes()

@@ -1,7 +1,7 @@
 """An arena in a directory on a disk is trusted only until the host reboots."""
 import struct
 
-from scene import Group, Host, Scene, main, open_accounts, payment, run, until
+from scene import Group, Host, Scene, find_offsets, main, open_accounts, payment, read_extents, run, until
 
 from casbook import Transfer
 
@@ -29,9 +29,10 @@ class DiskHost(Host):
     def cut_power(self, old_balance=0, new_balance=0):
         """Leaves an arena of another boot, in which a balance was not written back."""
         self.daemon.end()
-        image = self.arena.read_bytes()
-        at = image.rindex(struct.pack("<q", new_balance))
-        self.arena.write_bytes(image[:at] + struct.pack("<q", old_balance) + image[at + 8:])
+        if old_balance != new_balance:
+            with self.arena.open("r+b") as file:
+                file.seek(find_offsets(self.arena, struct.pack("<q", new_balance))[-1])
+                file.write(struct.pack("<q", old_balance))
         self.set_stamp(1)
 
     def pay_all(self, count):
@@ -83,10 +84,10 @@ class ArenaOnDisk(Scene):
     def test_it_is_not_replaced_without_its_journal(self):
         host = self.serve()
         host.cut_power()
-        image = host.arena.read_bytes()
+        image = read_extents(host.arena)
         host.journal.rename(host.folder / "unmounted")
         self.assertIn("Check journal.directory", host.run(f"serve {host.config}", 3).stderr)
-        self.assertTrue(host.arena.read_bytes() == image)
+        self.assertTrue(read_extents(host.arena) == image)
 
     def test_a_follower_rebuilds_it(self):
         group = Group(DiskHost(self, node) for node in (1, 2, 3))

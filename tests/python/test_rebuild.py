@@ -1,5 +1,6 @@
 """With cluster.rebuild_diverged, a host replaces its diverged book by itself, but only if the fault is its own."""
 import itertools
+import os
 import shutil
 import signal
 
@@ -63,7 +64,8 @@ class OwnFault(RebuildScene):
         self.pay_until_rebuilt(victim)
         evidence, = list_evidence(victim)
         self.assertRegex((evidence / "report.txt").read_text(), "another value at account 1, .*\nsource: journal\n")
-        saved = (evidence / "casbook.till").read_bytes()[at:at + 8]
+        with (evidence / "casbook.till").open("rb") as file:
+            saved = os.pread(file.fileno(), 8, at)
         self.assertEqual(int.from_bytes(saved, "little"), 7654321987 ^ 256)
         self.assertEqual(evidence.stat().st_mode & 0o077, 0)
         victim.run(f"fsck till --dir {evidence}")
@@ -141,8 +143,8 @@ class OwnFault(RebuildScene):
         victim = self.serve().follower()
         small = victim.journal / "diverged"
         small.mkdir()
-        run("mount", "-t", "tmpfs", "-o", f"size={(victim.shm / 'casbook.till').stat().st_size + (1 << 20)}", "tmpfs",
-            small)
+        book_bytes = (victim.shm / "casbook.till").stat().st_blocks * 512
+        run("mount", "-t", "tmpfs", "-o", f"size={book_bytes + (1 << 20)}", "tmpfs", small)
         self.addCleanup(run, "umount", "--lazy", small)
         flip_bit(victim, "balance till alice")
         victim.daemon.await_words("event=quarantine_ended")

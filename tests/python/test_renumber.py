@@ -5,7 +5,7 @@ import signal
 import tarfile
 from pathlib import Path
 
-from scene import Group, Host, Scene, main, open_accounts, payment, until
+from scene import Group, Host, Scene, main, open_accounts, payment, read_extents, until
 from small_table import TABLE, SmallHost, pay_sales
 from terms import TERMS, skip_to_term
 
@@ -25,7 +25,7 @@ def renumbered(position):
 
 
 def find_old_positions(path, last):
-    words = array.array("Q", path.read_bytes())
+    words = array.array("Q", b"".join(read_extents(path).values()))
     return [word for word in words if LATE <= word >> 48 <= TERMS and 0 < lsn_of(word) <= lsn_of(last) + 1]
 
 

@@ -1,5 +1,6 @@
 """Adapts scripts/harness to unittest: a base class, hosts with the book "till", and shared fixtures."""
 import datetime
+import errno
 import os
 import re
 import shutil
@@ -134,15 +135,35 @@ def mark_time() -> str:
     return now
 
 
+def read_extents(path: Path) -> dict[int, bytes]:
+    """Returns a file's data by offset. It skips the holes, which are many gigabytes in a book that can grow."""
+    extents, end = {}, 0
+    with path.open("rb") as file:
+        while True:
+            try:
+                start = os.lseek(file.fileno(), end, os.SEEK_DATA)
+            except OSError as error:
+                assert error.errno == errno.ENXIO, error
+                return extents
+            end = os.lseek(file.fileno(), start, os.SEEK_HOLE)
+            extents[start] = os.pread(file.fileno(), end - start, start)
+
+
+def find_offsets(path: Path, wanted: bytes) -> list[int]:
+    return [start + found.start() for start, data in read_extents(path).items()
+            for found in re.finditer(re.escape(wanted), data)]
+
+
 def find_amount(host: Host, shown_by: str) -> int:
     """Returns the offset in the book's file of the amount 76543219.87 that this command prints."""
     until(lambda: "76543219.87" in host.run(f"{shown_by} --memory", None).stdout)
     # The search changes bytes, so it works on a copy that no daemon compares.
     copy = host.scene.make_folder("/dev/shm") / "casbook.till"
-    image = (host.shm / copy.name).read_bytes()
-    copy.write_bytes(image)
-    at = -1
-    while (at := image.find((7654321987).to_bytes(8, "little"), at + 1)) >= 0:
+    with copy.open("wb") as file:
+        file.truncate((host.shm / copy.name).stat().st_size)
+        for start, data in read_extents(host.shm / copy.name).items():
+            os.pwrite(file.fileno(), data, start)
+    for at in find_offsets(copy, (7654321987).to_bytes(8, "little")):
         flip_bit_at(copy, at)
         if "76543219.87" not in host.run(f"{shown_by} --memory --dir {copy.parent}").stdout:
             return at

@@ -1,5 +1,6 @@
 """With cluster.rebuild_diverged, a host replaces its diverged book by itself, but only if the fault is its own."""
 import itertools
+import os
 import shutil
 import signal
 
@@ -7,7 +8,7 @@ from recorded_metrics import read_metric
 from scene import (LARGE_PAYMENT, Group, Scene, find_amount, flip_bit, flip_bit_at, main, pay_from_flipped_balance,
                    payment, run, until)
 
-from casbook import Book, Level, Payment
+from casbook import Transfer
 
 RIGHT = "76543219.87"
 NO_DIGESTS = "digest_bytes_per_second = 0"
@@ -63,7 +64,8 @@ class OwnFault(RebuildScene):
         self.pay_until_rebuilt(victim)
         evidence, = list_evidence(victim)
         self.assertRegex((evidence / "report.txt").read_text(), "another value at account 1, .*\nsource: journal\n")
-        saved = (evidence / "casbook.till").read_bytes()[at:at + 8]
+        with (evidence / "casbook.till").open("rb") as file:
+            saved = os.pread(file.fileno(), 8, at)
         self.assertEqual(int.from_bytes(saved, "little"), 7654321987 ^ 256)
         self.assertEqual(evidence.stat().st_mode & 0o077, 0)
         victim.run(f"fsck till --dir {evidence}")
@@ -141,8 +143,8 @@ class OwnFault(RebuildScene):
         victim = self.serve().follower()
         small = victim.journal / "diverged"
         small.mkdir()
-        run("mount", "-t", "tmpfs", "-o", f"size={(victim.shm / 'casbook.till').stat().st_size + (1 << 20)}", "tmpfs",
-            small)
+        book_bytes = (victim.shm / "casbook.till").stat().st_blocks * 512
+        run("mount", "-t", "tmpfs", "-o", f"size={book_bytes + (1 << 20)}", "tmpfs", small)
         self.addCleanup(run, "umount", "--lazy", small)
         flip_bit(victim, "balance till alice")
         victim.daemon.await_words("event=quarantine_ended")
@@ -190,8 +192,8 @@ class NoProof(RebuildScene):
         self.serve(NO_DIGESTS).follower().daemon.end()
         leader, sound = self.group.leader(), self.group.follower()
         flip_bit(leader, "balance till alice")
-        with Book.attach("till", leader.shm) as book:
-            book.pay(Payment("wrong").debit("bank", 100).credit("alice", 100), level=Level.MEMORY)
+        with leader.open_client("memory") as client:
+            client.pay(Transfer("wrong", "EUR").debit("bank", 100).credit("alice", 100))
         sound.daemon.expect("event=book_not_rebuilt .*does not continue")
         self.expect_still_quarantined(sound)
         self.assertEqual(sound.daemon.count("event=(rebuild_begun|copy_)"), 1)

@@ -173,8 +173,6 @@ class LedgerService {
   // Returns the first failure to get an answer, for callers that take any error of find_account()
   // for "no".
   virtual Result<void> check_answered() const = 0;
-  // Returns what to tell of an error that keeps the command from changing the book.
-  virtual Error explain_unwritable(const Error& error) const { return error; }
 
   // The remaining calls need Access::write, and use the service's LevelOptions.
   // Afterwards the requests have postings with this service's handles. See is_declined() for

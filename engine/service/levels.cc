@@ -9,7 +9,6 @@ namespace casbook::service {
 
 std::optional<Level> LevelOptions::named() const {
   if (is_durable) return Level::durable;
-  if (is_quorum) return Level::quorum;
   return is_memory ? std::optional(Level::memory) : std::nullopt;
 }
 

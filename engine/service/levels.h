@@ -12,7 +12,7 @@
 namespace casbook::service {
 
 struct LevelOptions {
-  bool is_durable = false, is_quorum = false, is_memory = false;
+  bool is_durable = false, is_memory = false;
   std::chrono::milliseconds timeout = std::chrono::seconds(5);
   // The caller makes many calls, and waits for them together before it reports anything.
   bool is_deferred = false;

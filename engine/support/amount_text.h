@@ -19,10 +19,7 @@ inline const char* frozen_name(Frozen frozen) {
   return std::array{"no", "debits", "credits", "both"}.at(static_cast<size_t>(frozen));
 }
 
-inline const char* level_name(Level level) {
-  if (level == Level::memory) return "memory";
-  return level == Level::quorum ? "quorum" : "durable";
-}
+inline const char* level_name(Level level) { return level == Level::memory ? "memory" : "durable"; }
 
 inline std::string format_maximum(Amount maximum, uint32_t scale) {
   return maximum == kAmountUnlimited ? "all" : format_amount(maximum, scale);

@@ -167,7 +167,7 @@ class CASBOOK_EXPORT Book {
   // Ledgers and accounts. Errors: ledger_missing; account_missing. In a cluster, find_ledger() and
   // find_account() block for up to 5 s until the commit that opened it is durable, and then
   // fail with outcome_unknown.
-  // On a follower that forwards, they call confirm_read() before they report something as missing,
+  // On a follower, they call confirm_read() before they report something as missing,
   // unless the book is only observed.
   Result<LedgerInfo> find_ledger(std::string_view name) const;
   std::vector<LedgerInfo> ledgers() const;
@@ -237,7 +237,7 @@ class CASBOOK_EXPORT Book {
   // Returns each holder, of all leases or of one; those that have expired too.
   std::vector<LeaseInfo> leases() const;
   std::vector<LeaseInfo> lease_holders(std::string_view name) const;
-  // Returns what became of a grant. Errors: bad_argument; not_leader, unless this host forwards.
+  // Returns what became of a grant. Errors: bad_argument; not_leader if no leader answers.
   Result<LeaseStatus> lease_status(std::string_view name, Position token) const;
 
   // Returns all settings; a book of format 7 has none. Errors: damaged.
@@ -257,8 +257,8 @@ class CASBOOK_EXPORT Book {
   // has another commit there, or never had that term), outcome_unknown (the time is over, or the
   // term ended more than 64 terms ago; at once where the journal has failed or stopped, for it will
   // not get there, but not where its daemon was killed: another goes on from there),
-  // level_unavailable: only `memory` without a journal; `quorum` only in a cluster, where `durable` is
-  // the disks of a majority. Works on every host of it.
+  // level_unavailable: only `memory` without a journal. In a cluster, `durable` is the disks of a
+  // majority, and the call works on every host.
   Result<void> wait(Position position, Level level, std::chrono::milliseconds timeout) const;
   // Returns the book's ancestry, oldest first. The last element is the current incarnation.
   std::vector<Incarnation> incarnations() const;
@@ -275,7 +275,7 @@ class CASBOOK_EXPORT Book {
   // call. Read balances at that position for a linearizable result. Without a cluster it returns at
   // once. Errors: read_only, not_leader, wait_timeout.
   Result<Position> confirm_leading(std::chrono::milliseconds timeout);
-  // The same on any host that has the key cluster.forward. It returns when this host has applied
+  // The same on any host of a cluster. It returns when this host has applied
   // the position, so every read after it is linearizable. Concurrent calls share one round.
   // Errors also: level_unavailable if this host's daemon is not running.
   Result<Position> confirm_read(std::chrono::milliseconds timeout) const;

@@ -32,8 +32,6 @@ struct ClusterStatus {
   Position quorum{};           // a majority has everything up to here in memory
   Position durable{};          // and on disk
   uint64_t lag = 0;            // records of this arena that a majority does not have
-  // Of waits for quorum, by powers of two: right within a factor of two. 0: none yet.
-  uint64_t wait_p50_us = 0, wait_p99_us = 0, wait_max_us = 0;
   uint64_t elections = 0, step_downs = 0;
   // At which this host's book was found to be another than the cluster's; {}: it was not.
   Position diverged;
@@ -47,7 +45,6 @@ struct ClusterStatus {
   uint64_t datagram_bytes = 0;    // sent in one piece at most: by the narrowest path to a node
   bool unicast_fallback = false;  // multicast is silent: data goes to each node by itself
   std::vector<NodeStatus> nodes{};
-  bool forwards = false;  // the leader carries out the calls of this host
   std::optional<std::chrono::milliseconds> staleness{};  // as Book::staleness()
 };
 

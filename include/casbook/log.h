@@ -81,7 +81,7 @@ class CASBOOK_EXPORT LogReader {
 
   // The next record; nothing when the end is reached (call again later). Errors: overrun, damaged,
   // undone (a position asked for is not in this book); book_moved: in place of the end, where this
-  // file was removed or replaced. In a cluster, what was read there past the quorum position may
+  // file was removed or replaced. In a cluster, what was read there past the durable position may
   // have been undone: read on from the last position before it, by a new reader.
   Result<std::optional<LogRecord>> next();
   // Returns how many records were skipped.

@@ -57,7 +57,7 @@ struct ChangeOptions {
 // for an account, or a name in change_leases(), that this one does not serve; nothing was done, and
 // a payment id that has an answer here gets that.
 //
-// With the key cluster.forward, the leader carries out the calls of a follower's sessions. Such a
+// In a cluster, the leader carries out the calls of a follower's sessions. Such a
 // call blocks until its result is durable and this host has applied it, and it outlasts a change of
 // leader. It waits for its timeout, or for 5 s beyond any wait for a lease if it takes none. Then
 // it answers outcome_unknown, or not_leader if it never left this host. Calls with a timeout of 0

@@ -106,7 +106,7 @@ Result<Session> Book::open_session(std::optional<Level> level) {
 
 namespace {
 
-// A follower that forwards may not have applied the opening yet, and its caller may want to pay.
+// A follower may not have applied the opening yet, and its caller may want to pay.
 template <class Find>
 auto find_opened(BookAccess::Impl& book, Find find) {
   const auto look = [&](const api::Core& core) -> decltype(find(core)) {
@@ -225,8 +225,7 @@ Result<LogReader> Book::read_log(Position from, Level level) const {
   if (core->is_forked()) return Code::forked;
   if (core->is_lost()) return Code::book_moved;
   // A journal that has failed still tells how far it got.
-  if ((level == Level::quorum && !core->store.is_replicated()) ||
-      (level == Level::durable && !log::is_journaled(core->store)))
+  if (level == Level::durable && !log::is_journaled(core->store))
     return api::check_level(*core, level).error();
   return LogReader::Impl::open(core, from, level);
 }

@@ -46,7 +46,7 @@ struct Book::Impl {
 
   bool follows_resizes() const { return use_ == Use::program; }
   bool forwards(const api::Core& core) const {
-    return !core.is_forked() && core.forwards() && use_ == Use::program;
+    return !core.is_forked() && core.store.is_replicated() && use_ == Use::program;
   }
   // Returns the level of a change that names none.
   Level default_level(const api::Core& core) const {
@@ -97,7 +97,7 @@ struct Book::Impl {
     return own_write_.load_relaxed() == 0 ? Result<void>() : await_own_writes_slow();
   }
 
-  // Returns the name under which this Book holds leases on a host that forwards, if it can have
+  // Returns the name under which this Book holds leases in a cluster, if it can have
   // one.
   std::optional<arena::HolderName> host_holder();
   // For calls of the Book itself, which any thread may make.

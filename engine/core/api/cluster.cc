@@ -5,7 +5,6 @@
 #include "api/book_impl.h"
 #include "api/forward/book_reads.h"
 #include "arena/counters.h"
-#include "arena/duration_line.h"
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/trace.h"
@@ -109,10 +108,6 @@ ClusterStatus read_cluster_status(const Core& core) {
   status.quorum = std::max(log::quorum_position(core.store), status.durable);
   const uint64_t end = log::log_end(core.store);
   status.lag = end > status.quorum.lsn() + 1 ? end - status.quorum.lsn() - 1 : 0;
-  const arena::Durations waits = arena::read_durations(lines.wait);
-  status.wait_p50_us = waits.quantile_us(0.5);
-  status.wait_p99_us = waits.quantile_us(0.99);
-  status.wait_max_us = waits.quantile_us(1);
   CASBOOK_NODE_COUNTERS(CASBOOK_READ_COUNTER)
   CASBOOK_NETWORK_COUNTERS(CASBOOK_READ_COUNTER)
   status.datagram_bytes = lines.datagram_bytes.load_relaxed();
@@ -120,7 +115,6 @@ ClusterStatus read_cluster_status(const Core& core) {
   status.diverged = {lines.diverged.load_relaxed()};
   status.digest = {lines.digest_position.load_relaxed()};
   status.nodes = read_nodes(lines, status.leader);
-  status.forwards = core.forwards();
   status.staleness = read_staleness(core);
   return status;
 }
@@ -213,8 +207,8 @@ Result<void> confirm(const Core& core, Position position, std::chrono::milliseco
   auto answered = wait_for_round(core, ask(core), until);
   if (!answered) return answered.error();
   const auto left = std::chrono::nanoseconds(std::max<int64_t>(until - base::monotonic_ns(), 0));
-  if (*answered && wait_held(core, position, Level::quorum,
-                             std::chrono::duration_cast<std::chrono::milliseconds>(left)))
+  if (*answered && wait_for_majority(core, position, true,
+                                     std::chrono::duration_cast<std::chrono::milliseconds>(left)))
     return {};
   return Code::wait_timeout;
 }

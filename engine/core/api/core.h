@@ -40,9 +40,6 @@ struct Core {
   bool is_lost() const {
     return has_moved() && (!has_successor() || is_stranded.load_relaxed() != 0);
   }
-  // The daemon of this host forwards calls to the leader. Relaxed: it is set before the file is
-  // named.
-  bool forwards() const { return mapping->forwarding().is_on.load_relaxed() != 0; }
   // This book was found to be another than the cluster's.
   bool has_diverged() const { return store.replication().diverged.load_relaxed() != 0; }
 
@@ -81,6 +78,10 @@ Result<void> wait(const Core& core, Position position, Level level,
 // however long ago its term ended.
 Result<void> wait_held(const Core& core, Position position, Level level,
                        std::chrono::milliseconds timeout);
+// Waits until a majority of the cluster has the position in memory. That is not a level, because a
+// crash can still undo the position. It fails like wait_held() or wait().
+Result<void> wait_for_majority(const Core& core, Position position, bool is_known_held,
+                               std::chrono::milliseconds timeout);
 // Where no cluster keeps the book, or this host leads it as of now: nothing. Else why nothing can
 // be committed here.
 Result<void> check_leading(const Core& core);

@@ -5,9 +5,9 @@
 // followed by encoded records (log/record.h) or by the detail of an error. Both ends treat what
 // they receive as input.
 //
-// The daemon may close the connection after any reply, and release 0.4 always does. No request
-// changes anything, so the library then repeats the next one on a new connection. The library
-// closes a connection on which a reply is outstanding, so that no later request can receive it.
+// The daemon may close the connection after any reply. No request changes anything, so the library
+// then repeats the next one on a new connection. The library closes a connection on which a reply
+// is outstanding, so that no later request can receive it.
 #pragma once
 
 #include <casbook/history.h>
@@ -40,7 +40,6 @@ enum class HistoryKind : uint64_t {
   catalog = 4,       // `count_max` words follow, as storage/history/catalog_calls.h describes
   held = 5,  // `count_max` indexes of accounts follow. The reply has what each held at `position`.
   records = 6,  // up to `count_max` consecutive records after `position`
-  // Release 0.4 refuses the following kinds with bad_argument.
   listed = 7,   // `count_max` ascending LSNs follow. The reply has those that could be read.
   spilled = 8,  // A SpilledQuery follows. The reply has the words of the run's entries.
 };

@@ -108,9 +108,12 @@ class LeaseHandle::Impl {
 
 Result<void> LeaseHandle::Impl::wait_for_majority(Position position,
                                                   std::chrono::milliseconds timeout) const {
-  auto reached = book_.wait(position, Level::quorum, timeout);
-  const bool is_alone = !reached && reached.error().code == Code::level_unavailable;
-  return is_alone ? Result<void>() : reached;
+  const auto core = BookAccess::core_of(book_);
+  if (!core->store.is_replicated()) return {};
+  auto reached = api::wait_for_majority(*core, position, false, timeout);
+  // The book's next file will tell.
+  const bool is_moving = !reached && reached.error().code == Code::book_moved && !core->is_lost();
+  return is_moving ? Code::outcome_unknown : reached;
 }
 
 // Waits for the best level in any session. A renewal does not wait, because recovery gives the

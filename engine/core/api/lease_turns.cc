@@ -12,8 +12,7 @@ static_assert(2 * kForwardedWaitsMax < base::kCallerCostMax);
 
 LeaseTurns::Route LeaseTurns::find_route(const Core& core) const {
   if (check_leading(core)) return Route::here;
-  const bool is_refused = base::monotonic_ns() < polls_until_ns_;
-  return core.forwards() && !is_refused ? Route::forwarded : Route::polled;
+  return base::monotonic_ns() < polls_until_ns_ ? Route::polled : Route::forwarded;
 }
 
 uint64_t LeaseTurns::join(const std::shared_ptr<Core>& core, uint32_t session,

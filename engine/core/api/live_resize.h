@@ -1,7 +1,7 @@
 // How the daemon of a single host tells the processes of a book that it resizes the book.
 //
 // ReplicationLines::resize_until_ns of a file is one of:
-//   0, 1    no resize is announced. Release 0.3 writes 1 if it enlarges a table that fills up
+//   0, 1    no resize is announced.
 //   a time  a resize is announced. Until then (CLOCK_MONOTONIC), callers wait for it
 //
 // The daemon announces a resize in the old file before it seals the term, and in the new file

@@ -191,10 +191,7 @@ Result<LogReader> LogReader::Impl::open(const std::shared_ptr<api::Core>& core, 
 
 Fetch LogReader::Impl::fetch(log::Record& record) {
   const commit::Store& store = core->store;
-  const uint64_t durable = log::durable_position(store).lsn();
-  const bool is_at_end =
-      (level == Level::durable && next > durable) ||
-      (level == Level::quorum && next > std::max(log::quorum_position(store).lsn(), durable));
+  const bool is_at_end = level == Level::durable && next > log::durable_position(store).lsn();
   const Fetch result = is_at_end ? Fetch::end : log::fetch(store, next, record);
   if (result == Fetch::got) ++next;
   return result;

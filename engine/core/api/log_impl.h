@@ -31,7 +31,7 @@ struct LogReader::Impl {
 
   std::shared_ptr<api::Core> core;
   uint64_t next;
-  Level level;  // memory: to the end; durable, quorum: not past that position
+  Level level;  // memory: to the end; durable: not past that position
 };
 
 struct LogFollower::Impl {

@@ -8,7 +8,7 @@ namespace casbook::api {
 // Works like wait_held(), but leaves the histogram alone.
 Result<void> wait_unmeasured(const Core& core, Position position, Level level,
                              std::chrono::milliseconds timeout);
-// Adds a wait that ends now. Precondition: the level is not `memory`.
-void record_wait(const Core& core, Level level, int64_t began_ns);
+// Adds a wait for `durable` that ends now.
+void record_wait(const Core& core, int64_t began_ns);
 
 }  // namespace casbook::api

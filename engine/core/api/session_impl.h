@@ -133,7 +133,7 @@ struct Session::Impl {
   // --- forward/session_forwarding.h
   bool forwards() const { return book->forwards(*place->core); }
   bool leads();
-  // Returns local(). On a host that forwards, it returns remote(CallOptions) instead if another
+  // Returns local(). In a cluster, it returns remote(CallOptions) instead if another
   // host leads, or if a change of leader has made local() fail.
   template <class Local, class Remote>
   auto anywhere(std::chrono::milliseconds timeout, Local local, Remote remote) -> decltype(local());
@@ -147,7 +147,7 @@ struct Session::Impl {
   void await(api::ForwardedCall& call, const std::stop_token& stop = {});
   template <class Answer>
   Result<Answer> await_answer(api::ForwardedCall& call);
-  // Returns the name under which the session acquires leases on a host that forwards.
+  // Returns the name under which the session acquires leases in a cluster.
   arena::HolderName name_holder();
 
   // How often one call is repeated for resizes that follow each other.

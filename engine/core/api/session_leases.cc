@@ -156,7 +156,7 @@ auto Session::Impl::commit_dated(Work work) {
 
 namespace {
 
-// Runs an acquisition of a host that forwards. `local` makes it on this host.
+// Runs an acquisition in a cluster. `local` makes it on this host.
 template <class Local>
 [[gnu::noinline]] Result<std::vector<Grant>> acquire_anywhere(SessionAccess::Impl& session,
                                                               const api::AcquireCall& call,

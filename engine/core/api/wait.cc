@@ -27,13 +27,18 @@ constexpr int64_t kDaemonActsNs =
     1'000'000'000;  // by then one that lives has journaled a lost file
 constexpr int64_t kWaitMsMax = 100ll * 365 * 24 * 3600 * 1000;
 
-bool has_reached(const commit::Store& store, Position position, Level level) {
+// The levels, and between them a majority's memory, which suffices for reads and lease renewals.
+enum class Goal { memory, majority, durable };
+
+Goal goal_of(Level level) { return level == Level::memory ? Goal::memory : Goal::durable; }
+
+bool has_reached(const commit::Store& store, Position position, Goal goal) {
   // Relaxed: an old term costs another look. What stands there before that term is another commit.
-  if (level == Level::memory)
+  if (goal == Goal::memory)
     return position.lsn() < log::log_end(store) &&
            position.term() <= store.control().gate.load_relaxed() >> 1;
   // What a majority has on disk it has in memory.
-  if (level == Level::quorum && position.lsn() <= log::quorum_position(store).lsn()) return true;
+  if (goal == Goal::majority && position.lsn() <= log::quorum_position(store).lsn()) return true;
   return position.lsn() <= log::durable_position(store).lsn();
 }
 
@@ -52,12 +57,8 @@ std::optional<std::string> why_no_further(const commit::Store& store) {
   }
 }
 
-arena::DurationLine& wait_line_of(const commit::Store& store, Level level) {
-  return level == Level::quorum ? store.replication().wait : store.mapping().journal().wait;
-}
-
-arena::EventLine& event_of(const commit::Store& store, Level level) {
-  return store.own_event(level == Level::quorum ? arena::kQuorumEvent : arena::kDurableEvent);
+arena::EventLine& event_of(const commit::Store& store, Goal goal) {
+  return store.own_event(goal == Goal::majority ? arena::kQuorumEvent : arena::kDurableEvent);
 }
 
 // Errs towards life by kDaemonLooksNs, which costs one caller its time-out.
@@ -87,9 +88,6 @@ Result<void> check_journal(const Core& core) {
 
 Result<void> check_level(const Core& core, Level level) {
   if (level == Level::memory) return {};
-  if (level == Level::quorum && !core.store.is_replicated())
-    return error_of(Code::level_unavailable,
-                    "the level quorum needs a cluster, and this book is on a single host");
   if (auto journal = check_journal(core); !journal) return journal;
   if (!was_daemon_alive_lately(core))
     return error_of(Code::level_unavailable,
@@ -106,14 +104,12 @@ bool is_over(const Core& core) {
 
 namespace {
 
-Result<void> wait(const Core& core, Position position, Level level,
+Result<void> wait(const Core& core, Position position, Goal goal,
                   std::chrono::milliseconds timeout, bool is_known_held, bool is_measured = true) {
   const commit::Store& store = core.store;
   // What is durable already stays so, whatever became of the journal.
-  if ((level == Level::quorum && !store.is_replicated()) ||
-      (level == Level::durable && !log::is_journaled(store)))
-    return check_level(core, level);
-  const bool is_told = level != Level::memory && core.attachment;
+  if (goal == Goal::durable && !log::is_journaled(store)) return check_journal(core);
+  const bool is_told = goal != Goal::memory && core.attachment;
   const auto wanted = std::min(timeout, std::chrono::milliseconds(kWaitMsMax));
   const int64_t began = base::monotonic_ns();
   const int64_t until = began + std::chrono::nanoseconds(wanted).count();
@@ -124,11 +120,11 @@ Result<void> wait(const Core& core, Position position, Level level,
   bool must_ask = true;
   for (bool has_waited = false;; has_waited = true) {
     // Who has it announces nothing: the daemon looks at who waits.
-    const bool was_reached = has_reached(store, position, level);
+    const bool was_reached = has_reached(store, position, goal);
     const uint64_t ticket =
-        is_told && !was_reached ? arena::prepare_wait(event_of(store, level)) : 0;
+        is_told && !was_reached ? arena::prepare_wait(event_of(store, goal)) : 0;
     // Before the standing: what was reached when the position was held, was reached by that commit.
-    const bool is_reached = was_reached || has_reached(store, position, level);
+    const bool is_reached = was_reached || has_reached(store, position, goal);
     switch (is_known_held ? log::Standing::held : log::standing_of(store, position)) {
       case log::Standing::undone:
         return Code::undone;
@@ -139,27 +135,27 @@ Result<void> wait(const Core& core, Position position, Level level,
     }
     const int64_t now = base::monotonic_ns();
     if (is_reached) {
-      if (is_told && has_waited && is_measured) record_wait(core, level, began);
+      if (is_told && has_waited && is_measured) record_wait(core, began);
       return {};
     }
     if (log::is_in_dropped_tail(store, position)) return Code::undone;
     // From here on another file knows, but for what was published before.
     if (is_over(core)) {
-      if (has_reached(store, position, level)) continue;
+      if (has_reached(store, position, goal)) continue;
       return Code::book_moved;
     }
-    if (level != Level::memory)
+    if (goal != Goal::memory)
       if (auto why = why_no_further(store)) return error_of(Code::outcome_unknown, *why);
     if (now >= until) return Code::outcome_unknown;
     if (is_told) {
       if (must_ask) arena::notify(store.own_event(arena::kDemandEvent));
-      const auto purpose = level == Level::quorum ? base::kForQuorum : base::kForDurable;
+      const auto purpose = goal == Goal::majority ? base::kForQuorum : base::kForDurable;
       const int64_t wake_ns = std::min(until, now + kSleepNsMax);
       CASBOOK_TRACE(wait, purpose, wake_ns);
-      if (now < spin_until) arena::spin_for(event_of(store, level), ticket, spin_until);
-      const auto end = arena::wait(event_of(store, level), ticket, wake_ns);
+      if (now < spin_until) arena::spin_for(event_of(store, goal), ticket, spin_until);
+      const auto end = arena::wait(event_of(store, goal), ticket, wake_ns);
       CASBOOK_TRACE(woken, purpose, static_cast<uint32_t>(end));
-      must_ask = end != arena::WaitEnd::notified || level == Level::durable;
+      must_ask = end != arena::WaitEnd::notified || goal == Goal::durable;
     } else {
       base::sleep_ns(std::min(until - now, kPollNs));
     }
@@ -170,22 +166,26 @@ Result<void> wait(const Core& core, Position position, Level level,
 
 Result<void> wait(const Core& core, Position position, Level level,
                   std::chrono::milliseconds timeout) {
-  return wait(core, position, level, timeout, false);
+  return wait(core, position, goal_of(level), timeout, false);
 }
 
 Result<void> wait_held(const Core& core, Position position, Level level,
                        std::chrono::milliseconds timeout) {
-  return wait(core, position, level, timeout, true);
+  return wait(core, position, goal_of(level), timeout, true);
 }
 
 Result<void> wait_unmeasured(const Core& core, Position position, Level level,
                              std::chrono::milliseconds timeout) {
-  return wait(core, position, level, timeout, true, false);
+  return wait(core, position, goal_of(level), timeout, true, false);
 }
 
-void record_wait(const Core& core, Level level, int64_t began_ns) {
-  CASBOOK_ASSERT(level != Level::memory);
-  arena::add_duration(wait_line_of(core.store, level),
+Result<void> wait_for_majority(const Core& core, Position position, bool is_known_held,
+                               std::chrono::milliseconds timeout) {
+  return wait(core, position, Goal::majority, timeout, is_known_held, false);
+}
+
+void record_wait(const Core& core, int64_t began_ns) {
+  arena::add_duration(core.store.mapping().journal().wait,
                       std::chrono::nanoseconds(base::monotonic_ns() - began_ns));
 }
 

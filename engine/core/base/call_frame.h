@@ -37,8 +37,7 @@ constexpr uint8_t kCallIsStamped = 8;      // its position is its stamp, which r
 constexpr uint8_t kCallEndsAttempts = 16;  // the leader makes its declines final (api/declines.h)
 // If the book holds such a transfer up, those that follow it are refused as stale.
 constexpr uint8_t kCallKeepsOrder = 32;
-constexpr uint8_t kCallFollows = 64;        // Its caller has an earlier one of those under way.
-constexpr uint8_t kAnswerKnowsOrder = 128;  // Release 0.5 runs the transfers that follow.
+constexpr uint8_t kCallFollows = 64;  // Its caller has an earlier one of those under way.
 
 // In a cancellation, these stand for all callers of a link and for all calls of a caller.
 constexpr uint32_t kAllCallers = 0;

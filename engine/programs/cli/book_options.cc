@@ -19,14 +19,8 @@ std::string check_time(const std::string& text) {
 void add_level_flags(CLI::App& command, service::LevelOptions& options) {
   CLI::Option* durable =
       command.add_flag("--durable", options.is_durable, "Fail if the book has no journal");
-  CLI::Option* quorum =
-      command
-          .add_flag("--quorum", options.is_quorum,
-                    "Wait only until a majority of the cluster has the result in memory")
-          ->excludes(durable);
   command.add_flag("--memory", options.is_memory, "Do not wait, so a crash can undo the result")
-      ->excludes(durable)
-      ->excludes(quorum);
+      ->excludes(durable);
 }
 
 void add_level_options(CLI::App& command, service::LevelOptions& options) {

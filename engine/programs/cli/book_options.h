@@ -7,7 +7,7 @@
 
 namespace casbook::cli {
 
-// Adds --durable, --quorum and --memory.
+// Adds --durable and --memory.
 void add_level_flags(CLI::App& command, service::LevelOptions& options);
 // Adds those and --timeout.
 void add_level_options(CLI::App& command, service::LevelOptions& options);

@@ -259,13 +259,11 @@ Watermarks GatewayServer::send_answers(bool is_leaving_file) {
 // Waits only for what `seen` lacks: a demand that is already met would wake the loop at once.
 void GatewayServer::arrange_wake(const Watermarks& seen) {
   constexpr uint64_t kNone = UINT64_MAX;
-  uint64_t quorum_lsn = kNone, durable_lsn = kNone, round = kNone, resume_ms = wait_watch_.due_ms();
+  uint64_t durable_lsn = kNone, round = kNone, resume_ms = wait_watch_.due_ms();
   const auto note = [&](const Condition& awaited) {
     if (awaited.promise) return;
     if (!seen.confirm(awaited.round)) round = std::min(round, awaited.round);
-    if (seen.cover(awaited.level, awaited.lsn)) return;
-    uint64_t& first = awaited.level == Level::quorum ? quorum_lsn : durable_lsn;
-    first = std::min(first, awaited.lsn);
+    if (!seen.cover(awaited.level, awaited.lsn)) durable_lsn = std::min(durable_lsn, awaited.lsn);
   };
   for (const Connection* connection : buffers_.pending) {
     resume_ms = std::min(resume_ms, connection->resume_ms());
@@ -274,8 +272,7 @@ void GatewayServer::arrange_wake(const Watermarks& seen) {
   if (service_.file() && service_.file()->request_reserved_round())
     ++service_.counters.confirmation_rounds;
   if (round != kNone) service_.file()->await_round(round);
-  if (quorum_lsn != kNone) service_.file()->demand(Level::quorum, quorum_lsn);
-  if (durable_lsn != kNone) service_.file()->demand(Level::durable, durable_lsn);
+  if (durable_lsn != kNone) service_.file()->await_durable(durable_lsn);
   if (const auto pause_ms = service_.forwarder.arrange_wake(service_.file()))
     resume_ms = std::min(resume_ms, loop_.now_ms() + *pause_ms);
   if (const auto pause_ms = service_.turns.arrange_wake(service_.file()))

@@ -26,10 +26,6 @@ void announce_role(const commit::Store& store, arena::ReplicaRole role) {
   lines_of(store).role.store_relaxed(static_cast<uint64_t>(role));
 }
 
-void announce_forwarding(const commit::Store& store, bool is_on) {
-  store.mapping().forwarding().is_on.store_relaxed(is_on ? 1 : 0);
-}
-
 void announce_tolerated_lag(const commit::Store& store, uint64_t lag_ms) {
   store.mapping().forwarding().tolerated_lag_ms.store_relaxed(lag_ms);
 }

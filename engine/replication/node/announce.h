@@ -23,7 +23,6 @@ void announce_leader(const commit::Store& store, const KnownLeader& leader);
 // Gives a file that has no name yet the leader that its predecessor names, and the date on which
 // this host was last current.
 void inherit_leader(const commit::Store& store, const commit::Store& replaced);
-void announce_forwarding(const commit::Store& store, bool is_on);
 // Reads count as stale if this host has not been current for so long.
 void announce_tolerated_lag(const commit::Store& store, uint64_t lag_ms);
 // CLOCK_MONOTONIC; sessions of this host refuse from then on. A follower announces 1: long over.

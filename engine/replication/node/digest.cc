@@ -36,8 +36,8 @@ bool has_changed_since(const commit::Store& store, uint64_t version, Position po
          changed.lsn() < log::log_end(store);
 }
 
-// An unused cell of the table of incarnations sums to zero, because the files of release 0.2 lack
-// that table and are compared with ours during an upgrade. So does any unused cell of a book that
+// An unused cell of the table of incarnations sums to zero, because the oldest checkpoints lack
+// that table. So does any unused cell of a book that
 // grows in place, because the other host's table may have doubled after the digest's position.
 uint64_t summed_word_count(const commit::Store& store, uint64_t unit, uint32_t table) {
   const auto of = static_cast<arena::CellTable>(table);

@@ -40,7 +40,7 @@ class Followers {
  private:
   struct Follower {
     uint64_t boot = 0, received = 0, round = 0;
-    uint64_t applied = UINT64_MAX;  // Release 0.2 does not report it.
+    uint64_t applied = UINT64_MAX;  // until the follower has reported it
     AppendResult result{};          // the last result that was not a rejection
     int64_t heard_ns = 0;           // when the Rules last received a result
     bool is_voter = false;

@@ -20,8 +20,7 @@ class HostedBook {
   virtual void resume_following() = 0;
   // Fills the entry's first_lsn, count, term and body with whole records of one term, starting at
   // `from_lsn`. Returns false if there are none.
-  virtual Result<bool> take(uint64_t from_lsn, uint64_t bytes_max, journal::BodyForm form,
-                            LogEntry& entry) = 0;
+  virtual Result<bool> take(uint64_t from_lsn, uint64_t bytes_max, LogEntry& entry) = 0;
   // Returns how long to wait after taking so many records, so that background work keeps up.
   virtual int64_t find_pause_ns(uint64_t /*records*/) const { return 0; }
   virtual uint64_t end_lsn() const = 0;  // the last record's LSN + 1

@@ -52,7 +52,7 @@ Result<bool> Leadership::collect() {
   if (!may_take_entry()) return false;
   auto entry = std::make_shared<LogEntry>();
   const uint64_t next = node_.log.next_lsn();
-  auto taken = node_.book.take(next, node_.options.entry_bytes_max, choose_form(), *entry);
+  auto taken = node_.book.take(next, node_.options.entry_bytes_max, *entry);
   if (!taken || !*taken) return taken;
   CASBOOK_ASSERT(entry->term == term_ && entry->first_lsn == next);
   entry->index = node_.log.last_index() + 1;
@@ -66,13 +66,6 @@ Result<bool> Leadership::collect() {
   if (auto done = node_.consensus.submit(std::move(entry), node_.now_ns); !done)
     return done.error();
   return true;
-}
-
-// Release 0.2 cannot read packed entries, and release 0.3 reads only packed payments in them.
-journal::BodyForm Leadership::choose_form() const {
-  if (!node_.are_members_current()) return journal::BodyForm::plain;
-  if (!node_.do_members_read_format_10()) return journal::BodyForm::packed_payments;
-  return journal::BodyForm::packed;
 }
 
 // The acknowledgements of the last entry make the node's thread notice deadline_ns(), and a single

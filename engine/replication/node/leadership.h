@@ -62,7 +62,6 @@ class Leadership {
   };
 
   bool is_alone() const { return node_.rules().configuration().voters() == 1; }
-  journal::BodyForm choose_form() const;
   std::optional<int64_t> find_end_of_pause() const;
   bool is_paced(uint64_t records) const;
   bool may_take_entry() const;

@@ -109,8 +109,6 @@ class Node {
   const ReplicaState& book() const { return context_.standing; }
   const raft::Consensus& consensus() const { return context_.consensus; }
   const raft::Rules& rules() const { return context_.rules(); }
-  bool are_members_current() const { return context_.are_members_current(); }
-  bool do_members_read_format_10() const { return context_.do_members_read_format_10(); }
   const transport::Transport& transport() const { return *context_.transport; }
   bool is_disk_stalled() const { return disk_watch_.is_stalled(); }
   // As in DigestJudge.

@@ -1,8 +1,6 @@
 // The parts of a Node that all of its roles use, and that outlive each role.
 #pragma once
 
-#include <algorithm>
-
 #include "base/clock.h"
 #include "node/laggards.h"
 #include "node/membership.h"
@@ -39,18 +37,6 @@ struct NodeContext {
   bool is_there(uint64_t node) const {
     const int64_t heard_ns = transport->heard_ns(node);
     return heard_ns != 0 && now_ns - heard_ns < election_timeout_ns();
-  }
-  // Returns whether no member runs release 0.2. One that this run has not met may be running it.
-  bool are_members_current() const {
-    return std::ranges::all_of(rules().configuration().servers, [this](const raft::Server& server) {
-      return server.id == options.self.id || transport->reads_packed_entries(server.id);
-    });
-  }
-  // Returns whether no member runs release 0.3 either.
-  bool do_members_read_format_10() const {
-    return std::ranges::all_of(rules().configuration().servers, [this](const raft::Server& server) {
-      return server.id == options.self.id || transport->reads_packed_records(server.id);
-    });
   }
   void send(const Outgoing& message) const { transport->send({&message, 1}, now_ns); }
 

@@ -91,9 +91,8 @@ void prefetch_payment(const commit::Store& store, const commit::PaymentImage& pa
 bool plan_payment(const commit::Store& store, const commit::PaymentImage& payment,
                   commit::PaymentRun& run) {
   const commit::PaidCells& paid = store.paid_cells();
-  if (!store.has_payment_records() || !commit::has_places(paid, payment)) return false;
+  if (!commit::has_places(paid, payment)) return false;
   const commit::PaymentWords& words = payment.words;
-  if (commit::is_extended(words) && !store.has_payment_extensions()) return false;
   const commit::PaymentPlaces places = commit::places_of(words);
   const commit::PaymentExtension* const extension = commit::find_changing_extension(payment);
   run.words = words;

@@ -89,8 +89,6 @@ std::string plan_record(const commit::Store& store, std::span<const uint64_t> wo
   }
   set.describe(static_cast<commit::Kind>(words[1] >> 32 & 0xff), static_cast<int64_t>(words[3]));
   set.note(words.last(notes_of(words.data())));
-  if (set.is_wide() && !store.has_later_room())
-    return "the record is wider than this book's format allows";
   return {};
 }
 

@@ -199,12 +199,11 @@ void Replica::count() {
   log::count_payments(set_, slot);
 }
 
-Result<LogEntry> Replica::take(uint64_t from_lsn, uint64_t bytes_max,
-                               journal::BodyForm form) const {
+Result<LogEntry> Replica::take(uint64_t from_lsn, uint64_t bytes_max) const {
   // Kept between calls, so that a small entry does not pay for clearing all the room.
   thread_local std::vector<std::byte> room;
   room.resize(journal::room_after(std::min(bytes_max, journal::kEntryBytesMax)));
-  journal::BodyWriter body(form, store_.paid_cells(), room);
+  journal::BodyWriter body(store_.paid_cells(), room);
   if (auto taken = journal::take_records(store_, from_lsn, body, bytes_max, "replicated"); !taken)
     return taken.error();
   const std::span finished(room.data(), body.finish());

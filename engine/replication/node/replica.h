@@ -46,8 +46,7 @@ class Replica {
 
   // The records from `from_lsn` on, as many of one term as there are and fit, at least one; index
   // 0. count 0: there are none yet. Errors: overrun (it left the ring), damaged.
-  Result<LogEntry> take(uint64_t from_lsn, uint64_t bytes_max,
-                        journal::BodyForm form = journal::BodyForm::packed) const;
+  Result<LogEntry> take(uint64_t from_lsn, uint64_t bytes_max) const;
 
   // Opens `term`: from here on sessions commit in it. The position of its OPEN. Everything before
   // has been applied. Again after success, or after dying in it: the same answer. Errors:

@@ -1,6 +1,6 @@
 // When the disk gets entries that are in memory: at once where somebody waits for it, a little
 // later and together where nobody does. A write and a sync of their own cost each small entry many
-// times what its way to the other nodes costs, and `quorum` waits for no disk.
+// times what its way to the other nodes costs, and a read waits for no disk.
 #pragma once
 
 #include <algorithm>

@@ -17,7 +17,7 @@ static_assert(kPackedFormat != log::kRecordFormat);
 struct PackedHead {
   uint64_t checksum;  // of all that follows, to the end of the body
   uint8_t id_buckets;
-  uint8_t slot_head[6];  // zeros unless a payment needs it, because older readers refuse it
+  uint8_t slot_head[6];  // zeros unless a payment needs it
   uint8_t format;
   Position first;
   uint64_t first_account;
@@ -58,11 +58,8 @@ size_t room_after(size_t bytes) {
   return bytes + sizeof(PackedHead) + (1 + log::kRecordWordsMax) * kWordBytes;
 }
 
-BodyWriter::BodyWriter(BodyForm form, const commit::PaidCells& paid, std::span<std::byte> room)
-    : form_(form),
-      paid_(paid),
-      room_(room),
-      used_(form != BodyForm::plain ? sizeof(PackedHead) : 0) {
+BodyWriter::BodyWriter(const commit::PaidCells& paid, std::span<std::byte> room)
+    : paid_(paid), room_(room), used_(sizeof(PackedHead)) {
   CASBOOK_ASSERT(is_word_aligned(room.data()));
 }
 
@@ -82,13 +79,11 @@ bool BodyWriter::accept(Position position, size_t end, size_t bytes_max) {
 bool BodyWriter::add(std::span<const uint64_t> record, size_t bytes_max) {
   CASBOOK_ASSERT(record.size() >= log::kRecordHeadWords);
   if (used_ > room_.size()) return false;
-  if (form_ == BodyForm::packed) {
-    PackedRecordRoom scratch;
-    const auto item = pack_record(record, scratch);
-    if (item.size() <= record.size_bytes()) return add_item(item, {record[2]}, bytes_max);
-  }
+  PackedRecordRoom scratch;
+  const auto item = pack_record(record, scratch);
+  if (item.size() <= record.size_bytes()) return add_item(item, {record[2]}, bytes_max);
   std::byte* const at = room_.data() + used_;
-  const size_t zeros = form_ != BodyForm::plain ? count_zeros_before_record(at) : 0;
+  const size_t zeros = count_zeros_before_record(at);
   if (!accept({record[2]}, used_ + zeros + record.size_bytes(), bytes_max)) return false;
   std::memset(at, 0, zeros);
   std::memcpy(at + zeros, record.data(), record.size_bytes());
@@ -96,7 +91,6 @@ bool BodyWriter::add(std::span<const uint64_t> record, size_t bytes_max) {
 }
 
 bool BodyWriter::add(const commit::PaymentImage& payment, uint64_t lsn, size_t bytes_max) {
-  CASBOOK_ASSERT(form_ != BodyForm::plain);
   CASBOOK_ASSERT(commit::has_places(paid_, payment));
   if (used_ + packed_bytes_max(payment.words) > room_.size()) return false;
   const Position position = Position::of(commit::term_of(payment.words), lsn);
@@ -129,7 +123,7 @@ bool BodyWriter::copy(const BodyRecord& record, size_t bytes_max) {
 }
 
 bool BodyWriter::add_item(std::span<const std::byte> item, Position position, size_t bytes_max) {
-  CASBOOK_ASSERT(form_ == BodyForm::packed && !item.empty());
+  CASBOOK_ASSERT(!item.empty());
   const size_t at = used_;
   if (!accept(position, at + item.size(), bytes_max)) return false;
   std::memcpy(&room_[at], item.data(), item.size());
@@ -138,7 +132,6 @@ bool BodyWriter::add_item(std::span<const std::byte> item, Position position, si
 
 size_t BodyWriter::finish() {
   if (count_ == 0) return 0;
-  if (form_ == BodyForm::plain) return used_;
   const bool is_dense = paid_.id_bucket.entries == commit::kIdBuckets[1].entries;
   PackedHead head{.id_buckets = is_dense,
                   .format = kPackedFormat,

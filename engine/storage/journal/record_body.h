@@ -1,6 +1,6 @@
 // A body of records: the content of a log entry, or of a frame of the archive. It has two forms.
 //
-//   plain    encoded records, back to back
+//   plain    encoded records, back to back. Only stored journals have this form
 //   packed   records of one term. Each takes a fifth to a half of its plain size
 //
 // Packing loses nothing: each item expands to the same bytes as its plain record. So every
@@ -13,9 +13,6 @@
 #include "log/payment_words.h"
 
 namespace casbook::journal {
-
-// `packed_payments` leaves other records as they are, so that release 0.3 can read it.
-enum class BodyForm : uint8_t { plain, packed_payments, packed };
 
 struct BodyRecord {
   Position position;
@@ -38,19 +35,19 @@ size_t room_after(size_t bytes);
 class BodyWriter {
  public:
   // `paid` is the layout of the book whose records these are. Precondition: `room` is aligned to 8.
-  BodyWriter(BodyForm form, const commit::PaidCells& paid, std::span<std::byte> room);
+  BodyWriter(const commit::PaidCells& paid, std::span<std::byte> room);
 
   // These return false, and change nothing, if the record has another term or does not fit. A
   // record after the first also does not fit if it would make the body longer than `bytes_max`.
   // Precondition: the record follows the previous one.
   bool add(std::span<const uint64_t> record, size_t bytes_max = SIZE_MAX);
-  // Precondition: the form is not plain, and commit::has_places() holds for the payment.
+  // Precondition: commit::has_places() holds for the payment.
   bool add(const commit::PaymentImage& payment, uint64_t lsn, size_t bytes_max = SIZE_MAX);
   // Adds only bytes that have been decoded, which mostly are a copy of the record's item.
-  // Precondition: the form is packed, and the record has an item from a body with this layout.
-  bool copy(const BodyRecord& record, size_t bytes_max);
+  // Precondition: back to back. Only stored journals have this form
+  the record has an item from a body with this layout.bool copy(const BodyRecord& record,
+                                                                size_t bytes_max);
 
-  BodyForm form() const { return form_; }
   uint32_t count() const { return count_; }
   Position first() const { return first_; }
   // Completes the body at the beginning of `room`, and returns its size; 0 if it has no record.
@@ -60,7 +57,6 @@ class BodyWriter {
   bool add_item(std::span<const std::byte> item, Position position, size_t bytes_max);
   bool accept(Position position, size_t end, size_t bytes_max);
 
-  const BodyForm form_;
   const commit::PaidCells paid_;
   bool has_placed_ = false;
   const std::span<std::byte> room_;

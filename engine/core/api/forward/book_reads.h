@@ -19,7 +19,7 @@ std::optional<std::chrono::milliseconds> read_staleness(const Core& core);
 
 // A host of a cluster may report something as missing only if its book is current.
 
-// A writer that forwards catches up with the leader, and has to repeat its search afterwards. Any
+// A writer in a cluster catches up with the leader, and has to repeat its search afterwards. Any
 // other caller relies on Book::staleness(). Errors: not_leader.
 Result<void> confirm_current(const Book& book, std::chrono::milliseconds timeout);
 

@@ -226,7 +226,6 @@ void CallRunner::append_answer(CallHead head, std::span<const std::byte> body,
     body = substitute;
   }
   head.kind = base::CallKind::answer;
-  head.flags |= base::kAnswerKnowsOrder;
   head.position = log::last_position(core_->store).value;
   base::append_call_frame(answers.frames, head, body);
 }

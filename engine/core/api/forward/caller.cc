@@ -48,10 +48,7 @@ Result<void> expect_known_leader(const Core& core) {
   const uint64_t leader = lines.leader.load_relaxed();  // A stale value costs one attempt.
   if (leader == lines.node.load_relaxed()) return check_leading(core);
   if (leader == 0) return not_leader(core);
-  if (core.mapping->forwarding().is_leader_older.load_relaxed() == 0) return {};
-  Error refusal = not_leader(core);
-  refusal.detail += ", and its release cannot carry out the calls of other hosts";
-  return refusal;
+  return {};
 }
 
 template <class T>
@@ -222,7 +219,6 @@ void Caller::take_answer(const CallHead& head, std::span<const std::byte> body) 
   sent_.erase(found);
   cost_ -= base::cost_of_call(call->body_.size());
   retry_pause_ns_ = 0;
-  does_leader_keep_order_ |= (head.flags & base::kAnswerKnowsOrder) != 0;
   if (call->is_done()) return;
   if (head.kind != CallKind::answer) {
     call->state_ = State::unsent;
@@ -242,7 +238,6 @@ void Caller::take_answer(const CallHead& head, std::span<const std::byte> body) 
 void Caller::lose_connection() {
   connection_->close();
   is_line_open_ = false;
-  does_leader_keep_order_ = false;
   out_.clear();
   in_.clear();
   cost_ = 0;
@@ -370,7 +365,7 @@ void Caller::send_unsent(const Core& core, int64_t now_ns) {
   bool is_order_begun = false;
   bool could_overtake = false;
   // Under backpressure they would only be refused, and take the room of the other calls.
-  bool are_sent_singly = !does_leader_keep_order_;
+  bool are_sent_singly = false;
   for (const CallPtr& call : calls_) {
     are_sent_singly |= call->has_met_backpressure();
     if (!call->options_.order || is_unsent(call)) continue;
@@ -460,7 +455,7 @@ void Caller::await(BookAccess::Impl& book, ForwardedCall& call, const std::stop_
     if (!call.is_done()) sleep(*core);
   }
   if (call.options_.is_measured && !call.body_.empty() && book.view()->attachment)
-    record_wait(*book.view(), Level::durable, call.begun_ns_ + call.lease_wait_ns_);
+    record_wait(*book.view(), call.begun_ns_ + call.lease_wait_ns_);
   if (call.precedes_book_) book.note_own_write(call.position_);
 }
 

@@ -141,8 +141,6 @@ class Caller {
   // Returns whether only the descriptor, or a deadline, can bring news.
   bool has_only_sent_hints() const;
   int descriptor() const { return connection_->descriptor(); }
-  // Returns whether the leader is known to stop at a transfer that has a stale stamp.
-  bool does_leader_keep_order() const { return does_leader_keep_order_; }
   uint64_t lines_opened() const { return lines_opened_; }
   std::optional<Position> awaited_position() const;
   int64_t pause_ns() const;
@@ -174,7 +172,6 @@ class Caller {
 
   const std::unique_ptr<DaemonConnection> connection_;
   bool is_line_open_ = false;
-  bool does_leader_keep_order_ = false;
   uint64_t lines_opened_ = 0;
   Bytes out_, in_;
   std::deque<CallPtr> calls_;  // that are not done

@@ -212,8 +212,7 @@ struct AwaitTurnCall {
   CASBOOK_CALL_FIELDS(of.terms)
 };
 
-// Lets the caller's next call act for a waiter. If an older leader refuses this one, that call
-// still runs.
+// Lets the caller's next call act for a waiter.
 struct UseTurnCall {
   using Answer = void;
   std::string name;

@@ -27,10 +27,8 @@ Result<std::vector<Grant>> send_acquisition(SessionAccess::Impl& session, const 
 }
 
 // Alternates between attempts and waits for a turn, so that a paused caller is granted nothing.
-// Returns nothing if the leader is of an earlier release, which has to do the waiting itself.
-std::optional<Result<std::vector<Grant>>> acquire_in_turn(SessionAccess::Impl& session,
-                                                          AcquireCall call, int64_t until_ns,
-                                                          CallOptions options) {
+Result<std::vector<Grant>> acquire_in_turn(SessionAccess::Impl& session, AcquireCall call,
+                                           int64_t until_ns, CallOptions options) {
   const AcquireOptions& asked = call.options;
   const uint64_t holder_word = asked.detached ? lease::kDetached : call.holder.word;
   lease::WaitOptions terms{.name = call.names[0],
@@ -59,7 +57,6 @@ std::optional<Result<std::vector<Grant>>> acquire_in_turn(SessionAccess::Impl& s
     if (turn) terms.arrival = *turn;
     if (turn || base::monotonic_ns() >= until_ns) continue;
     if (asked.stop.stop_requested()) return Code::wait_cancelled;
-    if (turn.error().code == Code::format_newer) return std::nullopt;
     if (turn.error().code != Code::outcome_unknown) return turn.error();
   }
 }
@@ -72,19 +69,17 @@ Result<std::vector<Grant>> forward_acquire(SessionAccess::Impl& session, Acquire
   if (!has_own_id) call.options.operation_id = base::random_word();
   call.holder = session.name_holder();
   std::chrono::milliseconds& wait = call.options.wait;
-  std::optional<Result<std::vector<Grant>>> grants;
-  if (wait.count() > 0 && call.names.size() == 1 && !call.is_all_or_none) {
-    const std::chrono::nanoseconds time = std::min(wait, kLeaseTtlMax);
-    grants = acquire_in_turn(session, call, begun_ns + time.count(), options);
-  }
-  if (!grants && wait.count() > 0) {
+  const bool takes_turns = wait.count() > 0 && call.names.size() == 1 && !call.is_all_or_none;
+  if (!takes_turns && wait.count() > 0) {
     const std::chrono::milliseconds passed((base::monotonic_ns() - begun_ns) / base::kNsPerMs);
     wait = std::max(wait - passed, std::chrono::milliseconds(1));
   }
-  if (!grants) grants = send_acquisition(session, call, options);
-  if (*grants)
-    for (Grant& grant : **grants) grant.replayed &= has_own_id;
-  return std::move(*grants);
+  const std::chrono::nanoseconds time = std::clamp(wait, {}, kLeaseTtlMax);
+  auto grants = takes_turns ? acquire_in_turn(session, call, begun_ns + time.count(), options)
+                            : send_acquisition(session, call, options);
+  if (grants)
+    for (Grant& grant : *grants) grant.replayed &= has_own_id;
+  return grants;
 }
 
 Result<Grant> forward_for_grant(SessionAccess::Impl& session, const AnyCall& call,

@@ -121,7 +121,7 @@ ExitCode open_account(const OpenArguments& arguments, const Common& common) {
   if (!opened) return refuse(common, opened.error());
   service::LedgerService& book = **opened;
   auto ledger = book.find_ledger(arguments.ledger);
-  if (!ledger) return refuse(common, book.explain_unwritable(ledger.error()));
+  if (!ledger) return refuse(common, ledger.error());
   auto limits = service::parse_limits(arguments.limits, ledger->scale);
   if (!limits) return refuse(common, limits.error());
   if (arguments.code > UINT32_MAX)
@@ -186,7 +186,7 @@ ExitCode change_account(const AccountArguments& arguments, const Common& common,
   if (!opened) return refuse(common, opened.error());
   service::LedgerService& book = **opened;
   const auto account = book.read_account(account_id(arguments.account));
-  if (!account) return refuse(common, book.explain_unwritable(account.error()));
+  if (!account) return refuse(common, account.error());
   const auto change = plan(account->info);
   if (!change) return refuse(common, change.error());
   client::ChangeAccount request{arguments.account, {}, change->code, change->frozen};
@@ -236,7 +236,7 @@ ExitCode close_or_reopen(const AccountArguments& arguments, const Common& common
   service::LedgerService& book = **opened;
   const auto changed = book.change(request, nullptr);
   if (!changed && changed.error().code == Code::account_missing)
-    return refuse(common, book.explain_unwritable(changed.error()));
+    return refuse(common, changed.error());
   if (!changed) return refuse_about(common, changed.error(), "account", arguments.account);
   const auto level = book.finish_changes();
   if (!level) return refuse(common, level.error());

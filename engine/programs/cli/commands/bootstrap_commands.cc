@@ -56,7 +56,7 @@ constexpr CommandText kRecoverText{
 
 constexpr const char* kMemoryInACluster =
     "in a cluster, a payment acknowledged at the level memory can be lost if the leader's daemon "
-    "crashes. Use quorum or durable";
+    "crashes. Use durable";
 
 struct BootstrapArguments {
   std::string file;

@@ -85,9 +85,6 @@ Json for_people(const ClusterStatus& cluster) {
   Json object = Json::object();
   add_cluster_for_people(cluster, object);
   if (!cluster.clustered) return object;
-  object["wait"] = "p50 " + std::to_string(cluster.wait_p50_us) + " us, p99 " +
-                   std::to_string(cluster.wait_p99_us) + " us, max " +
-                   std::to_string(cluster.wait_max_us) + " us";
   object["elections"] =
       std::to_string(cluster.elections) + ", " + std::to_string(cluster.step_downs) + " step-downs";
   object["sent"] =

@@ -29,8 +29,7 @@ constexpr CommandText kConfigGetText{
 constexpr CommandText kConfigSetText{
     "set", "Change up to 16 settings in one commit",
     "If a daemon serves the book, the command returns when the change is durable. A\n"
-    "follower needs the key cluster.forward, which casbook init sets. A key and its\n"
-    "value can have up to 232 bytes together.\n"
+    "key and its value can have up to 232 bytes together.\n"
     "\n"
     "Keys:\n"
     "  rate.NAME           A decimal number, for use by your applications\n"

@@ -92,7 +92,7 @@ Result<Draft> make_link_draft(const LinkMember& member, PayArguments& arguments,
 ExitCode refuse_link(const Common& common, std::span<const Draft> drafts, Error error) {
   service::LedgerService& book = drafts.front().book;
   const auto index = std::exchange(error.payment, {});
-  if (!index) return refuse_at_level(common, book, book.explain_unwritable(error));
+  if (!index) return refuse_at_level(common, book, error);
   const Draft& refused = drafts[*index];
   print_error("the linked payments were refused because of payment " + refused.arguments.id);
   return refuse_draft(common, refused, error);

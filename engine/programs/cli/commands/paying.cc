@@ -69,8 +69,7 @@ std::optional<AccountId> find_named_payer(const PayArguments& arguments) {
 }
 
 Result<Draft> complete_draft(const RequestForm& form, Draft draft) {
-  if (auto completed = form.complete(draft); !completed)
-    return draft.book.explain_unwritable(completed.error());
+  if (auto completed = form.complete(draft); !completed) return completed.error();
   if (draft.request.postings.empty() && !draft.arguments.payer.empty())
     draft.request.account = account_id(draft.arguments.payer);
   if (const AccountId* const payer = draft.request.find_payer())
@@ -226,9 +225,7 @@ ExitCode refuse_draft(const Common& common, const Draft& draft, const Error& err
     if (retry.is_unknown()) return refuse_at_level(common, book, retry.error(), subject);
     if (retry.is_found() && retry->executed) subject["paid_as"] = retry->id.value.text();
   }
-  return refuse_at_level(
-      common, book, book.explain_unwritable(name_ledgers(draft, soften_conflict(draft, error))),
-      subject);
+  return refuse_at_level(common, book, name_ledgers(draft, soften_conflict(draft, error)), subject);
 }
 
 Result<Draft> make_draft(const RequestForm& form, const PayArguments& arguments,

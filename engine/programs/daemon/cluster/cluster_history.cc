@@ -22,9 +22,8 @@ Error describe_silence(const std::vector<HistorySource>& sources) {
   for (const HistorySource& source : sources)
     if (!source.stored_ranges)
       silent += (silent.empty() ? "node " : ", node ") + std::to_string(source.peer.id);
-  return base::error_of(Code::past_missing,
-                        "the rest may be on a host that is down or runs an earlier release: " +
-                            silent + ". Start, upgrade or remove it");
+  return base::error_of(Code::past_missing, "the rest may be on a host that is down: " + silent +
+                                                ". Start or remove it");
 }
 
 }  // namespace

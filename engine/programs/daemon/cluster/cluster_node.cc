@@ -79,10 +79,8 @@ Result<void> ClusterNode::start() {
                                 {"worker", Haste::work, [this] { work(); }}};
   for (uint32_t i = 0; i < kRunnerThreads; ++i)
     plans.push_back({"runner", Haste::answers, [this, i] { run_calls(i == 0); }});
-  if (config_.cluster.forwards) {
-    if (auto opened = open_caller_socket(); !opened) return opened;
-    plans.push_back({"callers", Haste::answers, [this] { serve_callers(); }});
-  }
+  if (auto opened = open_caller_socket(); !opened) return opened;
+  plans.push_back({"callers", Haste::answers, [this] { serve_callers(); }});
   auto threads = start_threads(plans);
   if (!threads) return threads.error();
   threads_ = std::move(*threads);

@@ -6,7 +6,7 @@
 //   preparer    the next segment
 //   reader      entries that are on disk alone, for followers that lack them; the file `runs`
 //   worker      the book: applies what is committed, promotes, rebuilds
-//   callers     the calls of this host's processes -> the leader; only with cluster.forward
+//   callers     the calls of this host's processes -> the leader
 //   runner      on the leader, several of these run the calls that were forwarded
 //
 // Each event is handled in the thread in which it occurs, under one mutex; no thread hands over to
@@ -187,7 +187,7 @@ class ClusterNode {
   Bell worker_;
   Bell runner_bell_;
   std::vector<base::CallBatch> waiters_answers_;  // for a runner to pass on
-  std::unique_ptr<CallerSocket> callers_;  // null without cluster.forward; it has its own mutex
+  std::unique_ptr<CallerSocket> callers_;  // It has its own mutex
   base::AtomicU64 has_lost_caller_{};      // a hint, read without the mutex
   api::DeadHolders dead_holders_;          // main thread
   Diagnosis diagnosis_{config_, settings_};

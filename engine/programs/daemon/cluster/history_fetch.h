@@ -11,8 +11,7 @@ namespace casbook::daemon {
 
 struct HistorySource {
   RepairPeer peer;
-  std::optional<history::StoredRanges>
-      stored_ranges{};  // none if the host is down or runs release 0.3
+  std::optional<history::StoredRanges> stored_ranges{};  // none if the host is down
 };
 
 // Errors: any error of RepairPeer::fetch.

@@ -100,7 +100,6 @@ TailEvidence ask_about_tail(const RepairPeer& peer, const TornTail& tail) {
   const uint64_t index = tail.after.index + 1;
   auto entry = fetch_entry(peer, index);
   if (!entry) {
-    // Release 0.3 gives this reason for a compacted entry too.
     evidence.lacks_entry =
         entry.error().reason == base::Reason::entry_absent && (!offer || offer->end_index < index);
   } else if (const auto fits = could_be_tail(peer, *entry, tail)) {

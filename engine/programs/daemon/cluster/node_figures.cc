@@ -43,7 +43,6 @@ void publish_figures(const replicate::Node& node, raft::Log& log, const HostedAr
   }
   for (; line < arena::kNodesMax; ++line) to.nodes[line].id.store_relaxed(0);
   to.member_roles.store_relaxed(roles);
-  to.are_members_current.store_relaxed(node.do_members_read_format_10() ? 2 : node.are_members_current());
 #define CASBOOK_OF_NODE(name, ...) to.name.store_relaxed(node.counts().name);
 #define CASBOOK_OF_NETWORK(name, ...) to.name.store_relaxed(node.transport().counts().name);
   CASBOOK_NODE_COUNTERS(CASBOOK_OF_NODE)
@@ -63,11 +62,6 @@ void publish_currency(const replicate::Node& node, const ClusterConfig& cluster,
     const int64_t lag_ms = (base::monotonic_ns() - node.current_ns()) / base::kNsPerMs;
     lines.current_ms.store_relaxed(static_cast<uint64_t>(base::wall_clock_ms() - lag_ms));
   }
-  // Release 0.2 reads neither packed entries nor calls.
-  const auto leader = node.leader();
-  const bool is_older =
-      leader && leader->id != cluster.node && !node.transport().reads_packed_entries(leader->id);
-  lines.is_leader_older.store_relaxed(is_older ? 1 : 0);
 }
 
 }  // namespace casbook::daemon

@@ -199,7 +199,6 @@ Look render_book(const std::shared_ptr<api::Core>& core, const PageContext& cont
             {"payments", activity.payments},
             {"latency",
              {{"commit", render_durations(mapping.commit_times().pay, arena::kCommitTimeUnit)},
-              {"wait for quorum", render_durations(mapping.replication().wait)},
               {"wait for durable", render_durations(mapping.journal().wait)},
               {"disk sync", render_durations(mapping.journal().sync)}}},
             {"refusals", render_refusals(mapping)},

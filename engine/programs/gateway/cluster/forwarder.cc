@@ -43,7 +43,7 @@ std::optional<uint64_t> Forwarder::arrange_wake(BookFile* file) {
   is_polling_ = must_poll;
   if (caller_.is_idle()) return std::nullopt;
   const auto position = caller_.awaited_position();
-  if (position && file && !file->core().has_moved()) file->demand(Level::durable, position->lsn());
+  if (position && file && !file->core().has_moved()) file->await_durable(position->lsn());
   return caller_.pause_ns() / base::kNsPerMs;
 }
 

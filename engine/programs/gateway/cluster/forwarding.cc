@@ -17,7 +17,7 @@ Error await_call(Call& call, const api::CallPtr& awaited, const char* if_overdue
 }
 
 bool is_forwarding_host(const Service& service) {
-  return service.does_host_forward && service.config.etcd.empty() && !slots_of(service);
+  return service.is_in_cluster && service.config.etcd.empty() && !slots_of(service);
 }
 
 void forget_done_payments(Client& client) {

@@ -140,11 +140,8 @@ Error explain_missing_leader(Service& service) {
     return down("this host's copy of the book is quarantined");
   if (!service.file()->has_daemon()) return down("this host's daemon is not running");
   if (!topology.has_leader()) return down("no leader is known");
-  const std::string leads = "node " + std::to_string(topology.leader()) + " leads";
-  if (topology.leads() || service.does_host_forward)
-    return down(leads + ", but the request did not reach it");
-  return down(leads +
-              ", but the address of its gateway is unknown. Set cluster.forward or gateway.peers");
+  return down("node " + std::to_string(topology.leader()) +
+              " leads, but the request did not reach it");
 }
 
 std::vector<Shard> list_shards(Service& service, const Endpoint& here) {

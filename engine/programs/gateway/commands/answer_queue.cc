@@ -127,7 +127,7 @@ void AnswerQueue::forbid_repeats() {
 
 bool AnswerQueue::settle(const Watermarks& watermarks, uint64_t now_ms,
                          const WaitObserver& observer) {
-  std::pair<Level, int64_t> observed{};
+  int64_t observed = 0;
   for (; !held_.empty(); held_.pop_front()) {
     auto& [condition, bytes, late, request_bytes, is_void] = held_.front();
     if (condition.promise) held_.front().try_collect();
@@ -153,9 +153,9 @@ bool AnswerQueue::settle(const Watermarks& watermarks, uint64_t now_ms,
       const Error loss = explain_loss(condition, watermarks);
       sendable_.append(Reply().error(error_line(loss)).bytes());
     }
-    const std::pair wait{condition.level, condition.began_ns};
-    if (observer && condition.began_ns != 0 && std::exchange(observed, wait) != wait)
-      observer(condition.level, condition.began_ns);
+    const int64_t began_ns = condition.began_ns;
+    if (observer && began_ns != 0 && std::exchange(observed, began_ns) != began_ns)
+      observer(began_ns);
     held_bytes_.drop(bytes);
     if (request_bytes != 0) requests_.drop(request_bytes);
   }

@@ -61,7 +61,7 @@ struct Condition {
 };
 
 struct Watermarks {
-  uint64_t quorum_lsn = 0, durable_lsn = 0;
+  uint64_t durable_lsn = 0;
   bool are_final = false;  // this file's watermarks will not advance
   bool are_replicated = false;
   bool is_file_left = false;
@@ -70,14 +70,13 @@ struct Watermarks {
 
   bool confirm(uint64_t round) const { return round <= confirmed_round; }
   bool cover(Level level, uint64_t lsn) const {
-    return level == Level::memory || lsn <= durable_lsn ||
-           (level == Level::quorum && lsn <= quorum_lsn);
+    return level == Level::memory || lsn <= durable_lsn;
   }
 };
 
 class AnswerQueue {
  public:
-  using WaitObserver = std::function<void(Level level, int64_t began_ns)>;
+  using WaitObserver = std::function<void(int64_t began_ns)>;
 
   struct VoidRequests {
     std::string input;

@@ -83,8 +83,7 @@ Watermarks BookFile::read_watermarks() const {
   // before reading the positions, so that they include everything published before the end.
   const bool are_final = api::is_over(*core_) || (is_replicated() && !has_daemon());
   const bool has_lost_lead = !leads();
-  return {.quorum_lsn = log::quorum_position(core_->store).lsn(),
-          .durable_lsn = log::durable_position(core_->store).lsn(),
+  return {.durable_lsn = log::durable_position(core_->store).lsn(),
           .are_final = are_final,
           .are_replicated = is_replicated(),
           .confirmed_round = core_->store.replication().confirmed.load_acquire(),  // [confirm]
@@ -93,11 +92,9 @@ Watermarks BookFile::read_watermarks() const {
 
 // The waiter's side of arena/event.h, with the sleep left to the relay.
 template <class IsReached>
-void BookFile::await(Level level, const IsReached& is_reached) {
-  const bool is_quorum = level == Level::quorum;
-  arena::EventLine& event =
-      core_->store.own_event(is_quorum ? arena::kQuorumEvent : arena::kDurableEvent);
-  std::optional<EventRelay>& relay = is_quorum ? quorum_relay_ : durable_relay_;
+void BookFile::await(arena::OwnEvent which, std::optional<EventRelay>& relay,
+                     const IsReached& is_reached) {
+  arena::EventLine& event = core_->store.own_event(which);
   if (!relay) relay.emplace(event, wake_);
   arena::prepare_wait(event);
   if (is_reached(read_watermarks())) uv_async_send(wake_);
@@ -105,8 +102,9 @@ void BookFile::await(Level level, const IsReached& is_reached) {
   relay->ask();
 }
 
-void BookFile::demand(Level level, uint64_t lsn) {
-  await(level, [&](const Watermarks& watermarks) { return watermarks.cover(level, lsn); });
+void BookFile::await_durable(uint64_t lsn) {
+  await(arena::kDurableEvent, durable_relay_,
+        [&](const Watermarks& watermarks) { return lsn <= watermarks.durable_lsn; });
 }
 
 // The daemon reads the counter before it begins a round. So a round that carries a value which the
@@ -130,11 +128,11 @@ bool BookFile::request_reserved_round() {
   return is_requested;
 }
 
-// The daemon announces a confirmation by the event of the level `quorum`.
 void BookFile::await_round(uint64_t round) {
   // A reserved round can be requested as soon as the one before it is confirmed.
   const uint64_t next = round == reserved_round_ ? round - 1 : round;
-  await(Level::quorum, [&](const Watermarks& watermarks) { return watermarks.confirm(next); });
+  await(arena::kQuorumEvent, round_relay_,
+        [&](const Watermarks& watermarks) { return watermarks.confirm(next); });
 }
 
 Result<const LedgerInfo*> BookFile::find_ledger(std::string_view name) {

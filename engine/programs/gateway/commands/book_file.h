@@ -22,7 +22,7 @@ using service::AccountCache;
 
 class BookFile {
  public:
-  // `wake` is signalled for demand(). Errors: those of Book::attach() and open_session().
+  // `wake` is signalled for await_durable(). Errors: those of Book::attach() and open_session().
   static Result<std::unique_ptr<BookFile>> open(const std::string& directory, std::string_view name,
                                                 uv_async_t* wake);
 
@@ -59,9 +59,9 @@ class BookFile {
   uint64_t last_lsn() const;
   Position last_position() const { return log::last_position(core_->store); }
   Watermarks read_watermarks() const;
-  // Tells the daemon that a client waits for `lsn`. The loop is woken when that may have reached
-  // `level`, or within 10 ms. Call it again before each sleep of the loop.
-  void demand(Level level, uint64_t lsn);
+  // Tells the daemon that a client waits for `lsn`. The loop is woken when that may be durable, or
+  // within 10 ms. Call it again before each sleep of the loop.
+  void await_durable(uint64_t lsn);
 
   // Returns the number of a confirmation round that has not been requested yet, and that therefore
   // begins after this call. All callers get the same number until it is requested.
@@ -70,7 +70,7 @@ class BookFile {
   // Requests the reserved round unless an earlier one is still unanswered, and returns whether it
   // did. Reads that arrive during one round thus share the next.
   bool request_reserved_round();
-  // Has the loop woken when `round` may be confirmed, in the same way as demand().
+  // Has the loop woken when `round` may be confirmed, in the same way as await_durable().
   void await_round(uint64_t round);
 
   // The pointer is valid as long as this object. Errors: ledger_missing.
@@ -83,7 +83,7 @@ class BookFile {
   static Result<std::unique_ptr<BookFile>> open_session(const std::shared_ptr<api::Core>& core,
                                                         uv_async_t* wake);
   template <class IsReached>
-  void await(Level level, const IsReached& is_reached);
+  void await(arena::OwnEvent which, std::optional<EventRelay>& relay, const IsReached& is_reached);
 
   const std::shared_ptr<api::Core> core_;
   const std::shared_ptr<const Book> book_;
@@ -97,7 +97,7 @@ class BookFile {
   const int64_t opened_ns_;
   std::deque<LedgerInfo> ledgers_;  // a cache, which is safe because ledgers never change
   uint64_t reserved_round_ = 0;
-  std::optional<EventRelay> quorum_relay_, durable_relay_;
+  std::optional<EventRelay> round_relay_, durable_relay_;
   std::vector<std::unique_ptr<BookFile>> of_threads_;
 };
 

@@ -4,10 +4,10 @@ namespace casbook::gateway {
 
 Result<void> parse_level(std::string_view word, WaitPolicy& into) {
   into.level.reset();
-  for (const Level level : {Level::memory, Level::quorum, Level::durable})
+  for (const Level level : {Level::memory, Level::durable})
     if (is_keyword(word, level_name(level))) into.level = level;
   if (into.level || is_keyword(word, "best")) return {};
-  return bad_word("LEVEL", "memory, quorum, durable or best", word);
+  return bad_word("LEVEL", "memory, durable or best", word);
 }
 
 Result<void> parse_timeout(std::string_view word, WaitPolicy& into) {

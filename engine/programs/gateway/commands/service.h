@@ -52,7 +52,7 @@ struct Service {
   SharedPeerState peer_state{};
   Forwarder forwarder{loop};
   LeaderProbe leader_probe{loop};
-  bool does_host_forward = false;  // as of the last file
+  bool is_in_cluster = false;  // as of the last file
 
   Users users{};
   VerifiedPasswords passwords{};
@@ -92,14 +92,14 @@ struct Service {
         &JobQueue::is_idle);
   }
   AnswerQueue::WaitObserver wait_recorder() const {
-    return [this](Level level, int64_t began_ns) {
-      if (file()) api::record_wait(file()->core(), level, began_ns);
+    return [this](int64_t began_ns) {
+      if (file()) api::record_wait(file()->core(), began_ns);
     };
   }
   Topology& observe_topology() {
     CASBOOK_ASSERT(!is_in_parallel_phase);
     topology.observe(file(), loop.now_ms());
-    if (file()) does_host_forward = file()->core().forwards();
+    if (file()) is_in_cluster = file()->is_replicated();
     return topology;
   }
   std::shared_ptr<const User> find_user(std::string_view name) const {

@@ -111,7 +111,7 @@ Result<void> run_applying(Call& call) {
                           std::string(book::kFileBlockBytes, '\0'));
   }
   // There, every run takes the lease, and may hold the file's lock while it waits for that.
-  if (call.file->core().forwards()) return answered(call.reply.integer(0));
+  if (call.file->is_replicated()) return answered(call.reply.integer(0));
   const auto is_locked =
       call.offload(call.service.ring_jobs, std::to_string(call.service.file_number),
                    [book = call.file->share_book()] {

@@ -15,8 +15,7 @@ constexpr uint64_t kRoutineOutageMsMax = 30'000;
 // because it has to find out that this group is down.
 bool lacks_only_daemon(const Call& call) {
   const BookFile* const file = call.service.file();
-  if (!file || file->best_level() == Level::memory || call.is_between_groups) return false;
-  return file->is_replicated() || call.wait_policy.level != Level::quorum;
+  return file && file->best_level() != Level::memory && !call.is_between_groups;
 }
 
 bool is_passing(Call& call, Code code) {

@@ -108,7 +108,7 @@ void run_durable(double seconds, bool is_tiny, Window& window) {
 }
 
 // Three of them, on hosts of their own; whoever pays is on the leader's.
-void run_replicated(Level level, double seconds, bool is_tiny, Window& window) {
+void run_replicated(double seconds, bool is_tiny, Window& window) {
   static const Place place("perf");
   const test_support::Hosts hosts(
       {.wire = test_support::Wire::bridge, .folder = place.folder("hosts")});
@@ -122,14 +122,9 @@ void run_replicated(Level level, double seconds, bool is_tiny, Window& window) {
   const bool is_done = cluster.run_on(leader, [&] {
     Book book = must(Book::attach(cluster.name()));
     const std::vector<Account> accounts = accounts_of(book, cluster.accounts());
-    run_payers(book, 1, seconds, window, one_payment(accounts, level));
+    run_payers(book, 1, seconds, window, one_payment(accounts, Level::durable));
   });
   give_up(is_done ? "" : "a payer failed");
-}
-
-template <Level kLevel>
-void run_replicated_at(double seconds, bool is_tiny, Window& window) {
-  run_replicated(kLevel, seconds, is_tiny, window);
 }
 
 }  // namespace
@@ -139,8 +134,7 @@ const std::map<std::string, Crowd>& scenarios_of_many() {
       {"hot-16", run_hot},
       {"turns", run_turns},
       {"durable", run_durable},
-      {"quorum", run_replicated_at<Level::quorum>},
-      {"replicated", run_replicated_at<Level::durable>},
+      {"replicated", run_replicated},
   };
   return all;
 }

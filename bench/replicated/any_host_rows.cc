@@ -1,4 +1,4 @@
-// What a caller loses by running on a follower that forwards its calls.
+// What a caller loses by running on a follower, which forwards its calls.
 #include <thread>
 
 #include "durable/latencies.h"
@@ -104,10 +104,9 @@ void add_any_host_rows(const Place& place, const Effort& effort, Table& table) {
   const test_support::Hosts hosts(
       {.wire = test_support::Wire::bridge, .folder = place.folder("any-host")});
   // A longer election timeout keeps the leader in place while both cores are busy.
-  ServedCluster cluster(hosts, {.accounts = effort.accounts,
-                                .payments = effort.payments,
-                                .election_timeout_ms = 1000,
-                                .forwards = true});
+  ServedCluster cluster(
+      hosts,
+      {.accounts = effort.accounts, .payments = effort.payments, .election_timeout_ms = 1000});
   std::string why = cluster.serve();
   if (why.empty() && !cluster.is_whole_within(60)) why = "a follower did not catch up";
   if (!why.empty()) return table.add({"calls on a follower", "", "skipped: " + why});

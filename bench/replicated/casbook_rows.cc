@@ -22,13 +22,11 @@ void unpin_cluster(const ServedCluster& cluster) {
   for (uint32_t host = 1; host <= cluster.hosts(); ++host) pin_process(cluster.daemon(host), -1);
 }
 
-bool add_one_caller(ServedCluster& cluster, const Effort& effort, Level level, Table& table) {
+bool add_one_caller(ServedCluster& cluster, const Effort& effort, Table& table) {
   const uint32_t leader = cluster.find_leader();
-  const bool is_durable = level == Level::durable;
-  const std::string what =
-      std::string("one caller, one payment, ") + (is_durable ? "durable" : "quorum");
+  const std::string what = "one caller, one payment, durable";
   pin_cluster(cluster, leader);
-  Latencies times = pay_one_by_one(cluster, leader, effort, level);
+  Latencies times = pay_one_by_one(cluster, leader, effort, Level::durable);
   unpin_cluster(cluster);
   if (times.count() == 0) return table.add({what, "", "skipped: a payment failed"}), false;
   table.add({what + ", p50", "", microseconds(times.p50())});
@@ -36,16 +34,14 @@ bool add_one_caller(ServedCluster& cluster, const Effort& effort, Level level, T
   return true;
 }
 
-void add_group(ServedCluster& cluster, const Effort& effort, Level level, Table& table) {
-  const bool is_durable = level == Level::durable;
+void add_group(ServedCluster& cluster, const Effort& effort, Table& table) {
   const uint32_t leader = cluster.find_leader();
   std::vector<double> rates;
   for (uint32_t block = 0; block < std::max(2u, effort.blocks / 4); ++block) {
-    rates.push_back(pay_together(cluster, leader, effort.seconds, level));
+    rates.push_back(pay_together(cluster, leader, effort.seconds));
   }
-  const std::string what = is_durable ? "durable" : "quorum";
   table.add(
-      {"4 callers with 1,024 payments in flight each, " + what, "", per_second(median(rates))});
+      {"4 callers with 1,024 payments in flight each, durable", "", per_second(median(rates))});
 }
 
 // On the switch of the tests: loses nothing, then one frame in a hundred.
@@ -61,12 +57,12 @@ void add_loss(const Place& place, const Effort& effort, Table& table) {
     hosts.wire().set_all({.lose = is_lossy ? 0.01 : 0});
     const uint32_t leader = cluster.find_leader();
     pin_cluster(cluster, leader);
-    latencies[is_lossy] = pay_one_by_one(cluster, leader, effort, Level::quorum);
+    latencies[is_lossy] = pay_one_by_one(cluster, leader, effort, Level::durable);
     unpin_cluster(cluster);
     rates[is_lossy] = pay_together(cluster, leader, effort.seconds * 4);
   }
   const double p50 = latencies[1].p50() / latencies[0].p50();
-  add_compared(table, std::string("one caller, quorum, p50, ") + what,
+  add_compared(table, std::string("one caller, durable, p50, ") + what,
                microseconds(latencies[0].p50()), microseconds(latencies[1].p50()), p50);
   add_compared(table, "4 callers with 1,024 in flight each, the same", per_second(rates[0]),
                per_second(rates[1]), rates[1] / rates[0]);
@@ -92,12 +88,8 @@ bool add_cluster_rows(const Place& place, const Effort& effort, const Rows& rows
     table.add({"all rows", "", "skipped: " + why});
     return false;
   }
-  for (const Level level : {Level::quorum, Level::durable})
-    if (rows.have(level == Level::durable ? "durable" : "quorum") &&
-        !add_one_caller(cluster, effort, level, table))
-      return false;
-  for (const Level level : {Level::quorum, Level::durable})
-    if (rows.have("together")) add_group(cluster, effort, level, table);
+  if (rows.have("durable") && !add_one_caller(cluster, effort, table)) return false;
+  if (rows.have("together")) add_group(cluster, effort, table);
   if (rows.have("failover")) add_failover(cluster, effort, table);
   return true;
 }

@@ -3,7 +3,7 @@
 //
 //   bench_replicated [--tiny] [--only ROW]...
 //
-// ROW is one of quorum, durable, together, failover, loss, any-host: these rows alone.
+// ROW is one of durable, together, failover, loss, any-host: these rows alone.
 //
 // Works below $CASBOOK_BENCH_DIR, or below the build folder. --tiny: only to show that it works.
 #include "replicated/rows.h"

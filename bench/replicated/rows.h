@@ -17,7 +17,7 @@ class Rows {
  public:
   // False: there is no such row.
   bool add(const std::string& name) {
-    static const std::vector<std::string> kNames = {"quorum",   "durable", "together",
+    static const std::vector<std::string> kNames = {"durable", "together",
                                                     "failover", "loss",    "any-host"};
     named_.push_back(name);
     return std::find(kNames.begin(), kNames.end(), name) != kNames.end();

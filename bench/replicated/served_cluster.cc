@@ -30,12 +30,7 @@ std::string arena_lines(const ServedShape& shape) {
 // Whether a commit is taken here now.
 bool leads(const std::string& name) {
   auto book = Book::attach(name);
-  if (!book) return false;
-  if (const ClusterStatus cluster = book->activity().cluster; cluster.forwards)
-    return cluster.leads;
-  auto session = book->open_session(Level::memory);
-  return session && session->open_ledger("EUR", 2) &&
-         session->open_ledger("probe" + std::to_string(getpid()), 2);
+  return book && book->activity().cluster.leads;
 }
 
 }  // namespace
@@ -80,8 +75,7 @@ std::string ServedCluster::config_of(uint32_t host) const {
        .key_file = key_file(),
        .arena = arena_lines(shape_),
        .more = checkpoints,
-       .cluster = std::string("catch_up_bytes_per_second = \"0\"\n") +
-                  (shape_.forwards ? "forward = true\n" : ""),
+       .cluster = "catch_up_bytes_per_second = \"0\"\n",
        .members = hosts(),
        .mode = "multicast",
        .election_timeout_ms = shape_.election_timeout_ms});

@@ -24,9 +24,8 @@ struct ServedShape {
   uint64_t sessions = 16;
   // This applies to one host only.
   uint32_t spin_us = 0;
-  // These apply to a cluster only.
+  // This applies to a cluster only.
   uint32_t election_timeout_ms = 150;
-  bool forwards = false;
 };
 
 class ServedBook {

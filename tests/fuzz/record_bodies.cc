@@ -54,7 +54,7 @@ bool expect_only_valid_records(const std::vector<std::byte>& body) {
 
 TEST(RecordBodies, WithArbitraryBytesAreReadWithinBounds) {
   const VariedPayments leader;
-  const auto entries = leader.entries(600, journal::BodyForm::packed);
+  const auto entries = leader.entries(600);
   const uint64_t count = scaled_count(20);
   uint64_t whole = 0;
   uint64_t refused = 0;

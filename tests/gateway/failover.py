@@ -11,6 +11,11 @@ from scene import Process, until
 
 
 class Following(GroupCase):
+    def ask_as_cluster_client(self, host, request):
+        with contextlib.closing(host.gateway.connect()) as wire:
+            wire("CLUSTER SLOTS")
+            return wire(request)
+
     def all_name_the_leader(self) -> bool:
         leader = self.leader()
         host, port = leader.gateway.address
@@ -21,14 +26,14 @@ class Following(GroupCase):
                 return False
             if not re.search(f" {host}:{port}@0 (myself,)?master .* 0-16383\n", nodes):
                 return False
-        return all(ask_once(follower, request) == f"MOVED 12182 {host}:{port}"
+        return all(self.ask_as_cluster_client(follower, request) == f"MOVED 12182 {host}:{port}"
                    for follower in self.hosts if follower is not leader
                    for request in ("SET foo v", "GET foo", "EVAL return 1 foo", "CASBOOK.VOID foo", "CASBOOK.BALANCE foo"))
 
     def test_followers_redirect_and_read_also_after_a_resize(self) -> None:
         for count in (1, 2):
             until(self.all_name_the_leader)
-            position = fields(self.ask_leader(payment(count) + " LEVEL quorum"))["position"]
+            position = fields(self.ask_leader(payment(count)))["position"]
             for host in self.hosts:
                 request = f"CASBOOK.BALANCE alice AFTER {position}"
                 balance = until(lambda: "retry=now" not in str(answer := ask_once(host, request)) and answer)
@@ -59,7 +64,7 @@ class Following(GroupCase):
         payer, locker = leader.gateway.connect(), leader.gateway.connect()
         for host in others:
             host.daemon.pause()
-        payer.send(payment("p") + " LEVEL quorum TIMEOUT 3000")
+        payer.send(payment("p") + " TIMEOUT 3000")
         locker("CASBOOK.LEVEL best TIMEOUT 3000")
         with contextlib.suppress(ConnectionError):
             self.assert_refused(locker("SET k v NX"), "^(CLUSTERDOWN|MOVED)")

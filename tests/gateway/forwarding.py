@@ -1,4 +1,4 @@
-"""With cluster.forward, the gateway of any host serves plain clients."""
+"""The gateway of any host serves plain clients."""
 import contextlib
 import re
 import signal
@@ -24,7 +24,6 @@ class ForwardingHost(Host):
 
 class ForwardingCase(GroupCase):
     host_class = ForwardingHost
-    cluster_keys = "forward = true"
 
     def followers(self):
         leader = self.leader()

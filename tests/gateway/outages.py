@@ -108,9 +108,6 @@ class OneHost(BookCase):
         self.host.start()
         self.assertEqual((self.redis("GET k"), self.available("alice")), (None, "0.00"))
 
-    def test_a_level_that_no_daemon_gives_is_refused_at_once(self):
-        self.assert_refused(self.redis(payment("p") + " LEVEL quorum TIMEOUT 600000"), "level_unavailable")
-
 
 class SmallRingHost(Host):
     arena_limits = {**Host.arena_limits, "records": 256}
@@ -281,11 +278,12 @@ class GrowingCluster(ForwardingCase):
         self.assertEqual(fields(redis("CASBOOK.BALANCE alice"))["available"], "4.00")
 
 
-class WithoutForwarding(GroupCase):
-    def test_the_unix_socket_of_a_follower_names_the_leader(self):
+class UnixSocket(GroupCase):
+    def test_the_unix_socket_of_a_follower_forwards(self):
         follower = self.hosts.follower()
         path = follower.shm / "only.sock"
         Process(self, follower.program, "gateway", follower.config, "--listen", "none",
                 "--socket", path).expect("gateway_ready")
         redis = self.connect(str(path))
-        until(lambda: f"node {self.leader().node} leads" in str(redis("GET k")), lambda: redis("GET k"))
+        until(lambda: redis("SET k v") == "OK")
+        self.assertEqual(self.ask_leader("MGET k"), ["v"])

@@ -24,7 +24,7 @@ class Payments(BookCase):
                 (payment("p", "1", "alice", "shop"), r"insufficient_available retry=never position=\d+ replayed=1"),
                 (payment("q", payee="nobody"), "account_missing retry=after_change posting=1"),
                 (payment("q").replace("EUR", "USD"), "ledger_missing"),
-                (payment("q") + " LEVEL quorum", "level_unavailable retry=now"),
+                (payment("q") + " LEVEL quorum", "bad_argument.*memory, durable or best"),
                 (payment("q", "0.001"), "bad_argument retry=never.*0.001"),
                 (payment("q", "-1"), "bad_argument"),
                 (payment("q" * 129), "bad_argument.*payment id"),

@@ -48,7 +48,7 @@ class Protocol(BookCase):
         left_out = "quit", "auth", "multi", "casbook.level", "select", "blpop"
         names = [row[0] for row in self.redis("COMMAND") if row[0] not in left_out and "subscribe" not in row[0]]
         words = ["", "\r\n", "k" * 200, 2**63, -2**63, *"0 1 -1 2 k alice EUR debit credit of amount ttl nx px get "
-                 "guard level quorum count since info load slots ifeq".split()]
+                 "guard level durable count since info load slots ifeq".split()]
         draw = random.Random(1)
         for _ in range(10000):
             self.redis.send(draw.choice(names), *draw.choices(words, k=draw.randrange(7)))

@@ -59,7 +59,6 @@ void run_on_three_hosts(uint64_t seeds, const std::function<void(Site&)>& scene)
   options.config.create.payments = 4000;
   options.config.checkpoint = {};
   options.config.scrub.every = {};
-  options.config.cluster.forwards = true;
   for (uint64_t i = 0; i < test_support::scaled_count(seeds); ++i) {
     const uint64_t seed = test_support::first_seed() + i;
     const Outcome outcome = simulate(seed, [&](const std::string& directory) {

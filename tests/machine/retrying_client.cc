@@ -128,7 +128,6 @@ Outcome simulate_shops(uint64_t hosts, uint64_t seed) {
   options.config.create.sessions = 16;
   options.config.create.payments = 2000;
   options.config.scrub.every = {};
-  options.config.cluster.forwards = true;
   return simulate(seed, [&](const std::string& directory) {
     Site site(directory, options);
     site.await_followers();
@@ -156,7 +155,6 @@ TEST(RetryingClient, FailsNoRequestInACluster) { run_shops(3, 4); }
 TEST(RetryingClient, EndsTheAttemptThatAStampedSessionForwards) {
   SiteOptions options{.hosts = 3};
   options.config.create.sessions = 16;
-  options.config.cluster.forwards = true;
   const Outcome outcome = simulate(1, [&](const std::string& directory) {
     Site site(directory, options);
     site.await_followers();

@@ -141,7 +141,6 @@ Outcome simulate_gap(bool has_archive, const std::function<void(Host&, client::C
   return simulate(1, [&](const std::string& directory) {
     SiteOptions options = make_unscrubbed_site(3);
     options.config.create.sessions = 16;
-    options.config.cluster.forwards = true;
     options.config.journal.archive = has_archive;
     Site site(directory, options);
     site.await_followers();

@@ -237,7 +237,6 @@ class Imports(ImportScene):
         group = Group(SmallHost(self, node) for node in (1, 2, 3))
         group.configure(election_timeout="2s")
         for host in group:
-            host.configure("forward = true\n")
             host.start()
         group.run("ledger open till EUR --scale 2")
         self.host = next(host for host in group if host is not group.leader())

@@ -1,5 +1,6 @@
 """Generates the table of engine/docs/reference/errors.md from the library and the command."""
 import ctypes
+import signal
 
 from manual import read_rows
 from reference import expect_generated
@@ -51,10 +52,11 @@ class ErrorsPage(Scene):
         expect("bad_argument", "pay till --id 1 --debit bank --credit alice --amount 0.001")
         expect("insufficient_available", "pay till --id 2 --debit alice --credit bob --amount 1")
         expect("account_missing", payment(3, to="carol"))
-        expect("level_unavailable", payment(4, "--quorum"))
         expect("book_missing", "balance other alice")
         host.daemon.pause()
         expect("outcome_unknown", payment(5, "--timeout 100ms"))
+        host.daemon.end(signal.SIGKILL)
+        expect("level_unavailable", payment(4, "--timeout 100ms"))
 
     def test_each_code_has_a_cause_and_a_remedy(self) -> None:
         self.assertTrue(ROWS)

@@ -236,7 +236,6 @@ class Model(Scene):
         group = Group(SmallHost(self, node) for node in (1, 2, 3))
         group.configure(election_timeout="2s")
         for host in group:
-            host.configure("forward = true\n")
             host.start()
         self.play(group)
 

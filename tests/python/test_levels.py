@@ -151,7 +151,7 @@ class Levels(Scene):
             host.run(line, 1)
 
     def test_a_stale_follower_does_not_call_a_lease_free(self):
-        group = self.served_group(cluster_keys="forward = true")
+        group = self.served_group()
         stale = group.follower()
         stale.daemon.stop()
         group.run("lease acquire till night --ttl 1h")
@@ -163,7 +163,7 @@ class Levels(Scene):
         host.run("create till --accounts 16 --payments 2000 --records 64")
         open_accounts(host)
         self.expect_level(host, "", "memory")
-        self.assertEqual(host.ask(self.commands()[-1] + " --quorum", 4)[0]["outcome"], "level_unavailable")
+        self.assertIn("--quorum", host.run(self.commands()[-1] + " --quorum", 2).stderr)
         host.run(self.commands()[0] + " --memory --durable", 2)
         for line in self.commands()[0], "balance till alice":
             self.assertEqual(host.ask(line + " --durable", 4)[0]["outcome"], "level_unavailable")
@@ -181,7 +181,7 @@ class Levels(Scene):
             host.run("destroy till --yes")
 
     def test_a_host_without_a_majority_reads_only_with_memory(self):
-        group = self.served_group(cluster_keys="forward = true")
+        group = self.served_group()
         for number, host in enumerate(group, 1):
             group.run(f"pay till --id {number} --debit bank=1 --credit alice=1 --timeout 30s")
             self.assertEqual(until(lambda: host.ask("balance till alice", None)[0].get("available")), f"{number}.00")
@@ -192,9 +192,9 @@ class Levels(Scene):
         self.assertIn("--memory", leader.run("balance till alice --timeout 200ms", 4).stderr)
         until(lambda: leader.ask("balance till alice --memory", None)[0].get("available") == "3.00")
 
-    def test_a_cluster_has_all_three_levels(self):
+    def test_a_cluster_has_both_levels(self):
         group = self.served_group()
-        for option, level in ("", "durable"), ("--quorum", "quorum"), ("--memory", "memory"):
+        for option, level in ("", "durable"), ("--memory", "memory"):
             lines = self.commands()
             for line in lines[0], lines[-1]:
                 ask = lambda: group.leader().ask(f"{line} {option} --timeout 30s", None)[0]

@@ -158,7 +158,7 @@ class Gateways(Scene):
 
 
 class Clusters(Scene):
-    def test_each_host_records_syncs_and_the_gateway_counts_waits_for_quorum(self):
+    def test_each_host_records_syncs_and_the_gateway_counts_its_waits(self):
         group = self.served_group()
         group.run(payment("first"))
         for host in group:
@@ -169,8 +169,9 @@ class Clusters(Scene):
             leader = group.leader()
             wire = Wire(leader.gateway.address)
             self.addCleanup(wire.close)
-            wire("CASBOOK.PAY second EUR DEBIT bank 1 CREDIT bob 1 LEVEL quorum")
-            return read_metric(leader, "casbook_quorum_wait_seconds_count")
+            before = read_metric(leader, "casbook_durable_wait_seconds_count")
+            wire("CASBOOK.PAY second EUR DEBIT bank 1 CREDIT bob 1")
+            return read_metric(leader, "casbook_durable_wait_seconds_count") > before
 
         until(pay_and_look)
 

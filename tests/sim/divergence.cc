@@ -33,11 +33,6 @@ class FlippedCluster {
                          .directory = directory_.path() + "/" + std::to_string(id)}));
       nodes_.back()->may_be_quarantined = true;
     }
-    truth_.set_holds([this](uint64_t node, uint64_t index,
-                            uint64_t term) { return nodes_[node - 1]->term_at(index) == term; },
-                     [this](uint64_t node, uint64_t index, uint64_t term) {
-                       return nodes_[node - 1]->has_lost(index, term);
-                     });
     network_.set_all({.loss_permille = seed % 3 == 0 ? 50u : 0});
     payers_ = std::make_unique<SimPayers>(
         events_, truth_, nodes_,

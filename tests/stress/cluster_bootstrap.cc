@@ -84,13 +84,13 @@ class ClusterBootstrap : public ClusterFaults {
   }
   // Payers pay on all hosts; then the books are equal, and the till has so much.
   void expect_group_with(uint64_t amount) {
-    run_->end({});
+    run_->end();
     EXPECT_EQ(on(3, {"balance", "b", "till", "--memory", "--json"}).object()["available"],
               std::to_string(amount));
   }
   void begin_and_settle() {
     ASSERT_TRUE(run_->begin());
-    run_->end({});
+    run_->end();
   }
 
   ClusterPlan plan_ = patient_plan();
@@ -213,7 +213,7 @@ TEST_F(ClusterBootstrap, RestoresOneBackupOnThreeHosts) {
   restore(2, file);
   daemons().start(2);
   restore(3, path(2, "backup"));
-  run_->end({});
+  run_->end();
 }
 
 TEST_F(ClusterBootstrap, GivesARestoredClustersCopyToAJoiningHost) {
@@ -266,7 +266,7 @@ TEST_F(ClusterBootstrap, RecoversFromTheLastDiskAndStopsFormerMembers) {
   EXPECT_THAT(on(2, {"serve", "casbook.toml"}).err, HasSubstr("cluster was recovered without"));
   EXPECT_THAT(on(2, kRecover).err, HasSubstr("cluster was recovered without"));
   join(2), join(3);
-  run_->end({});
+  run_->end();
 }
 
 class CustomCluster : public ClusterBootstrap {
@@ -317,7 +317,7 @@ TEST_F(CustomCluster, AClusterWithMemoryForOneArenaSurvivesLeaderChanges) {
     ASSERT_TRUE(run_->await_progress());
     for (const uint32_t each : {1u, 2u, 3u}) ASSERT_TRUE(run_->await_caught_up(each));
   }
-  run_->end({});
+  run_->end();
 }
 
 }  // namespace

@@ -120,8 +120,7 @@ class ClusterCatchUp : public testing::Test {
     ASSERT_TRUE(is_even) << all_events();
     for (uint32_t host = 1; host <= first_hosts; ++host) {
       EXPECT_TRUE(fork_on(*hosts_, host, [&, host] {
-                    check_on_host(daemons_->book(), *truth_, {.is_quorum_kept = false},
-                                  report_of(host));
+                    check_on_host(daemons_->book(), *truth_, report_of(host));
                   }).succeeded());
       EXPECT_TRUE(report_of(host).is_sound()) << "host " << host << "\n" << report_of(host).text;
       EXPECT_EQ(report_of(host).digest, report_of(1).digest) << "hosts " << host << " and 1 differ";

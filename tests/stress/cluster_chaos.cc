@@ -49,7 +49,7 @@ TEST(ClusterChaos, FiveHostsWithBridgesLoseNothing) {
   run_chaos({.hosts = 5, .kills = false, .bridges = true});
 }
 
-TEST(ClusterChaos, ThreeHostsThatAreOnlyCutOffKeepAQuorumToo) { run_chaos({.kills = false}); }
+TEST(ClusterChaos, ThreeHostsThatAreOnlyCutOffKeepEveryPayment) { run_chaos({.kills = false}); }
 
 }  // namespace
 }  // namespace casbook::cluster_chaos_test

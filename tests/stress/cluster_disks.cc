@@ -29,7 +29,7 @@ TEST_F(ClusterDisks, OfALeaderThatStandsStillForSecondsChangesNoLeader) {
   expect_quiet(2'700'000);
   EXPECT_GT(run_->look(leader_).durable, synced);
   expect_quiet(1'000'000);
-  run_->end({.is_quorum_kept = true});
+  run_->end();
 }
 
 TEST_F(ClusterDisks, OfALeaderThatIsFullMovesTheLeadOnce) {
@@ -46,7 +46,7 @@ TEST_F(ClusterDisks, OfALeaderThatIsFullMovesTheLeadOnce) {
     return run_->daemons().events(full).find("event=next_segment_ready") != std::string::npos;
   })) << run_->all_events();
   expect_quiet(500'000);
-  run_->end({.is_quorum_kept = true});
+  run_->end();
 }
 
 }  // namespace

@@ -28,7 +28,7 @@ TEST_F(ClusterFaults, AStoppedLeaderCommitsNothingMoreAndFollows) {
     return seen.follows && seen.leader == leader_ && seen.position > before.position;
   })) << run_->all_events();
   expect_quiet(500'000);
-  run_->end({.is_quorum_kept = true});
+  run_->end();
 }
 
 TEST_F(ClusterFaults, ALeaderThatHearsAndIsNotHeardFollows) {
@@ -45,7 +45,7 @@ TEST_F(ClusterFaults, ALeaderThatHearsAndIsNotHeardFollows) {
   expect_quiet(seconds(1, 30));
   wire().heal();
   expect_quiet(seconds(1, 5));
-  run_->end({.is_quorum_kept = true});
+  run_->end();
 }
 
 // Two of five are linked to one follower each, and hear no leader: they disturb nobody.
@@ -62,7 +62,7 @@ TEST_F(ClusterFaults, NodesThatAreLinkedToOneFollowerOnlyDisturbNobody) {
     EXPECT_LT(run_->look(host).position, run_->look(leader_).position);
   wire().heal();
   expect_quiet(seconds(1, 5));
-  run_->end({.is_quorum_kept = true});
+  run_->end();
 }
 
 // --- deaths, and payments that are sent again ---
@@ -140,7 +140,7 @@ TEST_F(Deaths, APaymentThatIsSentAgainAfterAFailoverIsPaidOnce) {
     const Book book = *Book::observe(run_->book());
     require(book.balance(*book.find_account(teller_account_id()))->available == 30, "paid once");
   }));
-  run_->end({});
+  run_->end();
 }
 
 TEST_F(Deaths, AMajorityThatIsGoneStopsAllAndComesBackWithAll) {
@@ -167,7 +167,7 @@ TEST_F(Deaths, AMajorityThatIsGoneStopsAllAndComesBackWithAll) {
   ASSERT_TRUE(run_->await_progress()) << run_->all_events();
   EXPECT_EQ(pay_until_done(1, 10).position, before.position);
   EXPECT_EQ(pay_until_done(2, 20).position, last.position);
-  run_->end({});
+  run_->end();
 }
 
 // A leader that is told to end leaves an arena that the cluster has all of.
@@ -184,7 +184,7 @@ TEST_F(Deaths, ALeaderThatWasToldToEndGoesOnWithItsArena) {
   run_->daemons().start(ended);
   EXPECT_TRUE(await([&] { return run_->look(ended).position > behind; })) << run_->all_events();
   EXPECT_EQ(run_->daemons().events(ended).substr(said).find("book_rebuilt"), std::string::npos);
-  run_->end({.is_quorum_kept = true});
+  run_->end();
 }
 
 }  // namespace

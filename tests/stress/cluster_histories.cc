@@ -32,7 +32,7 @@ class ClusterHistories : public testing::Test {
  protected:
   void begin(uint64_t seed, uint32_t accounts) {
     cluster.reset();
-    cluster.emplace(hosts, seed, founders, forwards);
+    cluster.emplace(hosts, seed, founders);
     if (!cluster->load().hosts().are_there())
       GTEST_SKIP() << "no hosts here: " << cluster->load().hosts().why_not();
     ASSERT_TRUE(cluster->begin(accounts)) << cluster->load().all_events();
@@ -76,7 +76,6 @@ class ClusterHistories : public testing::Test {
   }
 
   uint32_t hosts = kHosts, founders = 0;  // 0: all are members for good
-  bool forwards = false;
   uint64_t additions = 0, removals = 0;
   std::optional<HistoryCluster> cluster;
   uint64_t kills = 0, cuts = 0, stops = 0, storms = 0, hand_overs = 0;
@@ -113,7 +112,7 @@ class LargeClusterHistories : public ClusterHistories {
       }
       is_open = end == CallEnd::unknown || (is_open && end == CallEnd::turned_away);
       if (end != CallEnd::turned_away) continue;
-      // Another host leads: here is read what it has.
+      // No leader has answered: here is read what this host has.
       sleep_us(static_cast<int64_t>(random.below(5000)));
       const uint64_t shown = cluster->world().shown;
       if (shown != 0) caller.read_at(static_cast<uint32_t>(1 + random.below(kAccounts)), {shown});
@@ -177,7 +176,7 @@ class LargeClusterHistories : public ClusterHistories {
   // Each kind more often than so many times in a second.
   bool has_all_answers(uint64_t per_second) const {
     return tally.done > 25 * per_second * seconds() &&
-           std::min({tally.turned_away, tally.replays, tally.denied, tally.refused, tally.grants,
+           std::min({tally.forwarded_payments, tally.replays, tally.denied, tally.refused, tally.grants,
                      tally.reads, tally.reads_at}) > per_second * seconds();
   }
 
@@ -224,7 +223,6 @@ TEST_F(LargeClusterHistories, OfMembersThatChangeAreWhatTheLogSays) {
 
 // The callers of all hosts pay, lock and read throughout. Every other fault strikes a follower.
 TEST_F(LargeClusterHistories, OfForwardedCallsAreWhatTheLogSays) {
-  forwards = true;
   uint32_t turn = 0;
   expect_what_the_log_says(
       [&] {
@@ -245,7 +243,6 @@ TEST_F(LargeClusterHistories, OfForwardedCallsAreWhatTheLogSays) {
 
 // The caller pays and reads until a balance lacks its own payment.
 TEST_F(LargeClusterHistories, ForwardedCallsThatReturnEarlyAreFound) {
-  forwards = true;
   ASSERT_NO_FATAL_FAILURE(begin(chance.next(), 2));
   if (IsSkipped()) return;
   const auto pay_and_read = [&](HistoryCaller& caller) {
@@ -334,7 +331,7 @@ class SmallClusterHistories : public ClusterHistories {
       ended.insert(static_cast<uint32_t>(processes - callers.size() + 1 + which));
     }
     if (harm == Harm::harm_leader) harm_leader(leader, random, false, 900'000);
-    // Those where nobody leads have nothing to do, and end with the others.
+    // Callers that reach no leader end with the others.
     await([&] { return gate->finished + ended.size() >= kCallersThere; }, 1);
     look_at_the_end();
     gate->is_over = 1;

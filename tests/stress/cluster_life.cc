@@ -66,7 +66,7 @@ class ClusterLife : public testing::Test {
     for (uint32_t host = 0; host < load.count(); ++host)
       await([&] { return (*sniffed)[host].datagrams > 100; });
     load.stop_payers();
-    load.expect_sound({.is_quorum_kept = true});
+    load.expect_sound();
     for (uint32_t host = 1; host <= load.count(); ++host) {
       const SniffedCounts& seen = (*sniffed)[host - 1];
       EXPECT_GT(seen.datagrams, 100u);

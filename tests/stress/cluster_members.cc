@@ -142,7 +142,7 @@ class ClusterMembers : public testing::Test {
     for (const uint32_t host : members) {
       HostReport& report = report_of(host);
       EXPECT_TRUE(fork_on(hosts_, host, [&] {
-                    check_on_host(daemons_->book(), *truth_, {.is_quorum_kept = false}, report);
+                    check_on_host(daemons_->book(), *truth_, report);
                   }).succeeded());
       EXPECT_TRUE(report.is_sound()) << "host " << host << "\n" << report.text;
       EXPECT_EQ(report.digest, report_of(members[0]).digest) << "host " << host;

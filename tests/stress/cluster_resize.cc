@@ -1,5 +1,5 @@
 // Resizes a cluster while payers run on every host. At the end, all books must have the same cells
-// and contain each acknowledged payment once. CASBOOK_RELEASE_01 names the command of release 0.1.
+// and contain each acknowledged payment once.
 #include <fstream>
 
 #include <gmock/gmock.h>
@@ -101,10 +101,10 @@ TEST_F(ClusterResize, GrowsAndShrinksAndSurvivesTheLossOfAllMemory) {
                      {"window", "48h"}});
   run_on_leader({"resize", "b", "--accounts", "40", "--payments", "50000", "--leases", "2",
                  "--sessions", "4", "--window", "1h"});
-  run_->end({.is_quorum_kept = true});
+  run_->end();
   for (uint32_t host = 1; host <= 3; ++host) run_->lose_memory(host);
   EXPECT_EQ(run_on(1, {"journal", "verify", journal_of(1)}).err, "");
-  run_->end({});
+  run_->end();
   expect_everywhere({{"accounts_max", 40},
                      {"payments_max", 50000},
                      {"leases_max", 2},
@@ -139,7 +139,7 @@ TEST_F(ClusterResize, IsDoneLaterByAHostThatWasDown) {
   const Ended shrunk = run_on(leader_, {"resize", "b", "--payments", std::to_string(ids * 4 / 5)});
   ASSERT_EQ(shrunk.exit_code, 0) << shrunk.err;
   daemons().start(away);
-  run_->expect_sound({});
+  run_->expect_sound();
   EXPECT_THAT(daemons().events(away), Not(HasSubstr("copy_installed")));
 }
 
@@ -162,7 +162,7 @@ TEST_F(ClusterResize, ReachesAHostThatWasDownForLongThroughACopy) {
   ASSERT_TRUE(await_event(away, "copy_installed")) << run_->all_events();
   expect_everywhere({{"accounts_max", 500}});
   resize(64);
-  run_->end({});
+  run_->end();
 }
 
 TEST_F(ClusterResize, CompletesAlthoughEveryHostCrashesDuringIt) {
@@ -183,7 +183,7 @@ TEST_F(ClusterResize, CompletesAlthoughEveryHostCrashesDuringIt) {
       30))
       << run_->all_events();
   EXPECT_EQ(command->wait().exit_code, 0);
-  run_->end({});
+  run_->end();
   expect_everywhere({{"accounts_max", 500}});
 }
 
@@ -202,7 +202,7 @@ TEST_F(ClusterResize, IsUndoneIfItsRecordReachesNoMajority) {
   daemons().kill(former);
   for (const uint32_t host : others(former)) daemons().start(host);
   await_payments();
-  run_->end({});
+  run_->end();
   EXPECT_THAT(command->wait().exit_code, testing::Gt(0));
   expect_everywhere({{"accounts_max", 64}});
 }
@@ -216,7 +216,7 @@ TEST_F(ClusterResize, OverridesTheConfiguredSizesOfANewHost) {
   std::ofstream(run_->hosts().disk(4) + "/casbook.toml") << cluster_config(run_->hosts(), 4, plan);
   add_fourth_host();
   expect_everywhere({{"accounts_max", 500}, {"payments_max", 100000}});
-  run_->end({});
+  run_->end();
 }
 
 TEST_F(ClusterResize, UpgradesAClusterOfTheFormerFormatThatANewHostHasJoined) {
@@ -227,7 +227,7 @@ TEST_F(ClusterResize, UpgradesAClusterOfTheFormerFormatThatANewHostHasJoined) {
   expect_everywhere({{"format", 7}});
   run_on_leader({"upgrade", "b"});
   expect_everywhere({{"format", 10}});
-  run_->end({.is_quorum_kept = true});
+  run_->end();
 }
 
 TEST_F(ClusterResize, ReportsAHostThatWasBootstrappedInAnotherFormat) {
@@ -235,40 +235,6 @@ TEST_F(ClusterResize, ReportsAHostThatWasBootstrappedInAnotherFormat) {
   found_in_former_format(3);
   start_members();
   EXPECT_TRUE(await_event(leader_, "other_shape node=3")) << run_->all_events();
-}
-
-TEST_F(ClusterResize, UpgradesAClusterOfTheFormerReleaseWithOneStop) {
-  const char* const former = std::getenv("CASBOOK_RELEASE_01");
-  if (!former) GTEST_SKIP() << "scripts/test-upgrade builds the earlier releases";
-  if (!make_group()) GTEST_SKIP() << "no hosts here";
-  for (uint32_t host = 1; host <= 3; ++host) {
-    start_on(run_->hosts(), host, "sed", {"-i", "/in_memory/d", "casbook.toml"})
-        ->wait();  // unknown to it
-    daemons().start(host, {}, former);
-  }
-  start_members();
-  const uint32_t leader = leader_, first = leader % 3 + 1;
-  const auto upgrade = [&](uint32_t host) {
-    daemons().stop(host);
-    daemons().start(host);
-  };
-  upgrade(first);
-  EXPECT_TRUE(await_event(first, "older_node")) << run_->all_events();
-  EXPECT_THAT(daemons().events(first), HasSubstr("runs release 0.1"));
-  EXPECT_TRUE(await_event(leader, "newer_node")) << run_->all_events();
-  await_payments();
-  GapWatch gaps(run_->truth());
-  upgrade(leader);
-  upgrade(first % 3 + 1);
-  await_payments();
-  std::printf("the stop: %.0f ms\n", gaps.longest_ms());
-  // A wide commit, for which no host had room before it rebuilt its book.
-  run_on_leader({"lease", "acquire", "b", "x", "--ttl", "1h", "--with", "y", "--with", "z",
-                 "--value", std::string(130, 'v')});
-  expect_everywhere({{"quarantined", false}});
-  run_on_leader({"upgrade", "b"});
-  run_->end({});
-  expect_everywhere({{"format", 10}});
 }
 
 }  // namespace

@@ -44,7 +44,7 @@ class ClusterSetup : public testing::Test {
                                     << run_.all_events();
   }
   void expect_mended() {
-    run_.end({});
+    run_.end();
     EXPECT_TRUE(await([&] {
       return run_on(1, {"cluster", "status", "b", "--json"}).out.find("node 3 ") ==
              std::string::npos;

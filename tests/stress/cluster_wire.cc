@@ -79,7 +79,7 @@ TEST_F(ClusterWire, WhatDoesNotBelongThereIsCountedAndChangesNothing) {
       << run_->look(to).dropped_foreign << ", forged " << run_->look(to).dropped_forged
       << ", malformed " << run_->look(to).dropped_malformed;
   expect_quiet(500'000);
-  run_->end({.is_quorum_kept = true});
+  run_->end();
 }
 
 // Repairs stay in a proportion to what was lost.
@@ -101,7 +101,7 @@ TEST_F(ClusterWire, LossesAreMadeGood) {
   const uint64_t lost_bytes = wire.bytes / wire.passed * wire.lost;
   EXPECT_GT(wire.lost, 200u);
   EXPECT_LT(repaired, 3 * lost_bytes);
-  run_->end({.is_quorum_kept = true});
+  run_->end();
 }
 
 TEST_F(ClusterWire, DoublesOutOfOrderChangeNothing) {
@@ -115,7 +115,7 @@ TEST_F(ClusterWire, DoublesOutOfOrderChangeNothing) {
   const LinkCounts wire = run_->hosts().wire_counts();
   EXPECT_GT(wire.duplicated, 1000u);
   EXPECT_GT(wire.reordered, 1000u);
-  run_->end({.is_quorum_kept = true});
+  run_->end();
 }
 
 }  // namespace

@@ -37,8 +37,10 @@ class WillingMajority {
       : thread_([&store](const std::stop_token& stop) {
           while (!stop.stop_requested()) {
             log::Record record;
-            if (log::fetch(store, log::log_end(store) - 1, record) == log::Fetch::got)
+            if (log::fetch(store, log::log_end(store) - 1, record) == log::Fetch::got) {
               log::publish_quorum(store, record.position);
+              log::publish_durable(store, record.position);
+            }
             replicate::announce_confirmed(store, replicate::asked_round(store));
             sleep_us(500);
           }
@@ -64,6 +66,7 @@ inline void replace_book(
       [](arena::Mapping& mapping) -> Result<void> {
         commit::Store::format(mapping, false);
         announce_following(commit::Store(mapping), 3);
+        commit::Store(mapping).control().journal.lo.initialise(7);
         return {};
       },
       [&]() -> Result<void> {

@@ -25,7 +25,7 @@ struct CallerOptions {
   Level level = Level::memory;  // that an answer has to reach to count as one
   std::chrono::milliseconds patience{1000};
   bool is_unconfirmed = false;  // a bug of the caller: it does not ask whether its host leads
-  bool forwards = false;        // its host has the key cluster.forward
+  bool forwards = false;        // its host is in a cluster
 };
 
 class HistoryCaller {

@@ -3,10 +3,28 @@
 
 #include <random>
 
+#include "log/log_reader.h"
 #include "support/dated_id.h"
 #include "support/replica_arena.h"
 
 namespace casbook::test_support {
+
+// Returns the records from `from_lsn` on in the plain form, which stored journals have.
+inline raft::LogEntry take_plain(const commit::Store& store, uint64_t from_lsn,
+                                 uint64_t bytes_max) {
+  raft::LogEntry entry{.first_lsn = from_lsn};
+  log::EncodedRecord record;
+  for (; log::fetch_encoded(store, from_lsn + entry.count, record) == log::Fetch::got;
+       ++entry.count) {
+    const auto bytes = std::as_bytes(record.span());
+    const uint64_t term = Position{record.span()[2]}.term();
+    if (entry.count > 0 && (term != entry.term || entry.body.size() + bytes.size() > bytes_max))
+      break;
+    entry.term = term;
+    entry.body.insert(entry.body.end(), bytes.begin(), bytes.end());
+  }
+  return entry;
+}
 
 // Its table of IDs is small and its window short, so payments evict IDs. They have each form of ID
 // that the short path takes, codes, user data, guards, either order, amounts of every length,
@@ -49,10 +67,16 @@ class VariedPayments {
   }
 
   const commit::Store& store() const { return replica.store(); }
-  std::vector<raft::LogEntry> entries(uint64_t bytes_max, journal::BodyForm form) const {
+  std::vector<raft::LogEntry> entries(uint64_t bytes_max) const {
     std::vector<raft::LogEntry> list;
     for (uint64_t lsn = commit::kFirstLsn; lsn < log::log_end(store()); lsn += list.back().count)
-      list.push_back(must(replica->take(lsn, bytes_max, form)));
+      list.push_back(must(replica->take(lsn, bytes_max)));
+    return list;
+  }
+  std::vector<raft::LogEntry> plain_entries(uint64_t bytes_max) const {
+    std::vector<raft::LogEntry> list;
+    for (uint64_t lsn = commit::kFirstLsn; lsn < log::log_end(store()); lsn += list.back().count)
+      list.push_back(take_plain(store(), lsn, bytes_max));
     return list;
   }
 

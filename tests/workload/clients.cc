@@ -32,10 +32,9 @@ Result<Clients> Clients::find(const Book& book, uint32_t count) {
 }
 
 void reconcile(Reconciler& reconciler, const Clients& clients, uint32_t client,
-               const ClientJournal& journal, bool is_promised) {
+               const ClientJournal& journal) {
   for (uint64_t number = 1; number <= journal.begun(); ++number)
-    reconciler.take(clients.payment(client, number),
-                    is_promised ? journal.answer(number) : Answer());
+    reconciler.take(clients.payment(client, number), journal.answer(number));
   reconciler.check_balance(clients.account(client));
 }
 

@@ -62,10 +62,9 @@ class ClientJournal {
   std::array<Word, kPaymentsMax> answers_;
 };
 
-// Checks a client's payments and balance. Pass false for `is_promised` if the client's level allows
-// acknowledged payments to be lost.
+// Checks a client's payments and balance.
 void reconcile(Reconciler& reconciler, const Clients& clients, uint32_t client,
-               const ClientJournal& journal, bool is_promised = true);
+               const ClientJournal& journal);
 
 // Returns whether the error is expected while daemons restart, so that the payer should retry.
 bool is_passing(Code code);

@@ -12,7 +12,6 @@ SiteOptions make_options_for_callers(uint64_t hosts) {
   options.config.create.payments = 2000;
   options.config.create.holds = 256;
   options.config.scrub.every = {};
-  options.config.cluster.forwards = true;
   return options;
 }
 

@@ -5,7 +5,7 @@
 
 namespace casbook::machine {
 
-// Returns the options of a site that forwards calls, with room for the callers of a FaultScene.
+// Returns the options of a site with room for the callers of a FaultScene.
 SiteOptions make_options_for_callers(uint64_t hosts);
 
 struct NamedFault {

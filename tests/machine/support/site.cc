@@ -19,7 +19,6 @@ std::deque<Host> make_hosts(const std::string& directory, const SiteOptions& opt
                       .is_multicast = false,
                       .key_file = directory + "/key",
                       .digest_bytes_per_second = 64 << 10};
-    config.cluster.forwards = options.config.cluster.forwards;
     config.cluster.lag_soft_bytes = 64 << 10;  // A start then skips old segments.
     for (uint64_t node = 1; node <= options.hosts; ++node)
       config.cluster.nodes.push_back({node, "127.0.0.1:" + std::to_string(7400 + node)});

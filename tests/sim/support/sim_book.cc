@@ -54,8 +54,6 @@ Result<void> SimBook::begin_following() {
   arena_.follower->release_up_to(arena_.replica->next_lsn());
   replicate::announce_leading_until(store, 1);
   replicate::announce_cluster(store, options_.cluster, options_.node);
-  replicate::announce_forwarding(store, true);
-  store.replication().are_members_current.store_relaxed(2);  // Only this thread reads it.
   replicate::announce_role(store, ReplicaRole::following);
   return {};
 }
@@ -235,10 +233,9 @@ void SimBook::resume_following() {
   replicate::announce_role(store(), ReplicaRole::following);
 }
 
-Result<bool> SimBook::take(uint64_t from_lsn, uint64_t bytes_max, journal::BodyForm form,
-                           LogEntry& entry) {
+Result<bool> SimBook::take(uint64_t from_lsn, uint64_t bytes_max, LogEntry& entry) {
   if (!is_open() || !arena_.replica) return false;
-  auto taken = arena_.replica->take(from_lsn, bytes_max, form);
+  auto taken = arena_.replica->take(from_lsn, bytes_max);
   if (!taken) return taken.error();
   if (taken->count == 0) return false;
   entry = std::move(*taken);

@@ -69,8 +69,7 @@ class SimBook final : public replicate::HostedBook {
 
   void seal(uint64_t term) override;
   void resume_following() override;
-  Result<bool> take(uint64_t from_lsn, uint64_t bytes_max, journal::BodyForm form,
-                    raft::LogEntry& entry) override;
+  Result<bool> take(uint64_t from_lsn, uint64_t bytes_max, raft::LogEntry& entry) override;
   uint64_t end_lsn() const override;
   replicate::Waits waits() const override;
   bool is_undone(Position position) const override;

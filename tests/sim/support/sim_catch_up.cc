@@ -194,7 +194,6 @@ void SimNode::install_copy() {
   events_.note(who(), "installs a copy", offered.last_index);
   end_life();
   book_.let_go();
-  terms_at_death_.clear();  // not a crash takes what is replaced
   const auto done = daemon::install_fetched_journal(storage_, copy);
   if (done && storage_.has_power()) {
     ++copies_;

@@ -162,11 +162,6 @@ void Cluster::begin() {
                        .key_file = keys_ ? keys_->file(id) : std::string(),
                        .preferred_leader = preferred_leader(),
 .has_long_rebuilds = true}));
-  truth_.set_holds([this](uint64_t node, uint64_t index,
-                          uint64_t term) { return nodes_[node - 1]->term_at(index) == term; },
-                   [this](uint64_t node, uint64_t index, uint64_t term) {
-                     return nodes_[node - 1]->has_lost(index, term);
-                   });
   payers_ = std::make_unique<SimPayers>(
       events_, truth_, nodes_,
       SimPayersOptions{
@@ -292,7 +287,6 @@ void Cluster::end() {
     repaired_now += node->repair_bytes();
   }
   if (repaired_now != repaired) truth_.fail("there are repairs though nothing is missing");
-  truth_.check_told_quorum();
   check_answers();
   if (is_ok()) check_books();
 }
@@ -307,9 +301,8 @@ void Cluster::check_answer(const SimAnswer& answer) {
   const auto paid = truth_.paid(answer.id);
   const bool is_right =
       paid && paid->position == answer.position && paid->is_executed == (answer.refusal == Code{});
-  if (is_right || (answer.level == Level::quorum && truth_.is_excused(answer.position))) return;
-  truth_.fail("payment " + std::to_string(answer.id) + " was answered as " +
-              (answer.level == Level::durable ? "durable" : "quorum") + " at term " +
+  if (is_right) return;
+  truth_.fail("payment " + std::to_string(answer.id) + " was answered as durable at term " +
               std::to_string(answer.position.term()) + " lsn " +
               std::to_string(answer.position.lsn()) +
               (paid ? ", and stands otherwise in the history" : ", and is not in the history"));
@@ -352,7 +345,6 @@ SimReport Cluster::report() {
                    .payments = truth_.payments(),
                    .answers = payers_->answers().size(),
                    .terms = truth_.end().term(),
-                   .excused = truth_.excused(),
                    .slept = payers_->counts().slept,
                    .undone = payers_->counts().undone,
                    .changes = members_->made(),
@@ -391,7 +383,7 @@ std::string describe(const SimReport& r) {
       text, sizeof text,
       "seed %llu: %llu nodes, %llu changes to %llu members, %.1f s, %llu events, %llu payments, %llu answers, last term "
       "%llu, %llu undone, %llu replayed, %llu slept, %llu confirmed, %llu guarded, %llu "
-      "copies, %llu excused, lost %llu bytes, repaired %llu, well after %.0f ms, trace %016llx",
+      "copies, lost %llu bytes, repaired %llu, well after %.0f ms, trace %016llx",
       static_cast<unsigned long long>(r.seed), static_cast<unsigned long long>(r.nodes),
       static_cast<unsigned long long>(r.changes), static_cast<unsigned long long>(r.members),
       static_cast<double>(r.virtual_ns) / 1e9, static_cast<unsigned long long>(r.events),
@@ -399,7 +391,7 @@ std::string describe(const SimReport& r) {
       static_cast<unsigned long long>(r.terms), static_cast<unsigned long long>(r.undone),
       static_cast<unsigned long long>(r.replayed), static_cast<unsigned long long>(r.slept),
       static_cast<unsigned long long>(r.confirmed), static_cast<unsigned long long>(r.guarded),
-      static_cast<unsigned long long>(r.copies), static_cast<unsigned long long>(r.excused), static_cast<unsigned long long>(r.lost_bytes),
+      static_cast<unsigned long long>(r.copies), static_cast<unsigned long long>(r.lost_bytes),
       static_cast<unsigned long long>(r.repair_bytes), static_cast<double>(r.progress_ns) / 1e6,
       static_cast<unsigned long long>(r.trace_hash));
   std::string more;

@@ -24,7 +24,7 @@ struct SimOptions {
 struct SimReport {
   std::string violation;  // empty: none
   uint64_t seed = 0, trace_hash = 0, events = 0;
-  uint64_t nodes = 0, payments = 0, answers = 0, terms = 0, excused = 0, slept = 0, undone = 0;
+  uint64_t nodes = 0, payments = 0, answers = 0, terms = 0, slept = 0, undone = 0;
   uint64_t changes = 0, members = 0;  // asked for and made; at the end
   uint64_t confirmed = 0, guarded = 0, replayed = 0, lost_bytes = 0, repair_bytes = 0;
   uint64_t copies = 0;  // of journals, that took the place of others

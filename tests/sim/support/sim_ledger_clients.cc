@@ -70,8 +70,8 @@ void SimLedgerClients::step(Client& client) {
 }
 
 void SimLedgerClients::call(Client& client, const Book& book, Session& session) {
-  constexpr std::optional<Level> kLevels[] = {std::nullopt,  std::nullopt,  Level::durable,
-                                              Level::quorum, Level::memory, Level::memory};
+  constexpr std::optional<Level> kLevels[] = {std::nullopt,   std::nullopt,  Level::durable,
+                                              Level::durable, Level::memory, Level::memory};
   if (random_.one_in(10)) client.level = kLevels[random_.below(std::size(kLevels))];
   // Wall clocks jump by hours. A date that is ten days old is not in the future on any host.
   const int64_t date_ms = events_.now() / kSimMs - int64_t{240} * 3'600'000;

@@ -71,10 +71,6 @@ void SimNode::start() {
   stopped_until_ = 0;
   if (auto opened = open(); !opened) return fail_to_start(opened.error());
   events_.note(who(), "starts", node_->rules().term(), log_->last_index());
-  for (uint64_t i = log_->base_index() + 1; i <= terms_at_death_.size(); ++i)
-    if (const uint64_t term = terms_at_death_[i - 1]; log_->term_at(i) != term)
-      lost_.insert({i, term});
-  truth_.on_restarted();
   observe();
   schedule();
   after(0, &SimNode::on_flush);
@@ -155,7 +151,6 @@ Result<void> SimNode::open() {
   node_ = std::move(*node);
   commit_seen_ = commit_reached_ = log_->base_index(), term_seen_ = 0, role_seen_ = Role::follower;
   standing_seen_ = node_->standing();
-  // quorum_seen_ stays: a surviving book still shows that position, which the log may have lost.
   durable_seen_ = {};
   task_ = {}, is_full_ = false, tick_at_ = 0;
   is_disk_scheduled_ = is_prepare_scheduled_ = is_task_scheduled_ = false;
@@ -196,9 +191,6 @@ Result<replicate::NodeOptions> SimNode::node_options() {
   options.transport.shape = 7;
   options.transport.is_multicast = options_.is_multicast;
   options.transport.seed = boot;
-  // So that logs have entries of both forms, as during an upgrade.
-  options.transport.reads_packed_entries = boot % 5 != 0;
-  options.transport.reads_packed_records = boot % 7 != 0;
   options.transport.skipped_datagrams = boot % 3 * (transport::kDatagramsPerAesKey - 200);
   options.entry_bytes_max = options_.entry_bytes_max;
   options.window_entries = options_.window_entries;

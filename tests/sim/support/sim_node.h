@@ -90,8 +90,6 @@ class SimNode {
   std::string describe() const;
   // Of the log now, or when it went down.
   uint64_t term_at(uint64_t index) const;
-  // It had that entry in memory, and a crash took it.
-  bool has_lost(uint64_t index, uint64_t term) const { return lost_.contains({index, term}); }
   // Whatever the daemon says in its one event; empty: it is not quarantined.
   std::string quarantine() const;
   // A book that is quarantined is no surprise.
@@ -219,7 +217,6 @@ class SimNode {
   int64_t wall_offset_ms_ = 0;
   const int64_t boot_offset_ns_;
   std::vector<uint64_t> terms_at_death_;
-  std::set<std::pair<uint64_t, uint64_t>> lost_;
   uint64_t repair_bytes_before_ = 0;
   std::function<SimNode*(uint64_t node)> peers_;
   journal::SegmentHolds holds_;
@@ -246,7 +243,7 @@ class SimNode {
   uint64_t commit_seen_ = 0, commit_reached_ = 0, term_seen_ = 0;
   raft::Role role_seen_ = raft::Role::follower;
   replicate::Standing standing_seen_ = replicate::Standing::following;
-  Position durable_seen_, quorum_seen_;
+  Position durable_seen_;
   Connections connections_;
   uint32_t last_caller_ = 0;
   std::optional<api::CallRunner> runner_;

@@ -80,14 +80,6 @@ void SimNode::observe_told() {
   truth_.know_tables(book_.store());
   const Position durable = log::durable_position(book_.store());
   if (durable != durable_seen_) truth_.told_durable(durable_seen_ = durable);
-  const Position quorum = log::quorum_position(book_.store());
-  if (quorum == quorum_seen_) return;
-  quorum_seen_ = quorum;
-  const uint64_t index = log_->index_of(quorum.lsn());
-  std::vector<uint64_t> voters;
-  for (const raft::Server& server : node_->rules().configuration().servers)
-    if (server.is_voter()) voters.push_back(server.id);
-  truth_.told_quorum(quorum, index, log_->term_at(index), std::move(voters));
 }
 
 }  // namespace casbook::test

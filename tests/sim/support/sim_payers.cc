@@ -68,7 +68,7 @@ struct SimPayers::Client {
   uint64_t id = 0;
   uint32_t from = 0, to = 0;
   Amount amount = 0;
-  Level level = Level::durable;
+  bool awaits_majority = false;  // as if a reader on its host waited meanwhile
   std::optional<Lease> guard;
   int64_t begun_ns = 0;
   // Its answer, and until when its safety is waited for.
@@ -111,7 +111,7 @@ bool SimPayers::is_idle() const {
 
 int64_t SimPayers::first_durable_since(int64_t ns) const {
   for (const SimAnswer& answer : answers_)
-    if (answer.level == Level::durable && answer.sent_ns >= ns) return answer.at_ns;
+    if (answer.sent_ns >= ns) return answer.at_ns;
   return 0;
 }
 
@@ -258,7 +258,7 @@ void SimPayers::choose_payment(Client& client) {
   client.to =
       (client.from + 1 + static_cast<uint32_t>(random_.below(kSimAccounts - 1))) % kSimAccounts;
   client.amount = static_cast<Amount>(1 + random_.below(client.from == 0 ? 500 : 200));
-  client.level = random_.one_in(3) ? Level::quorum : Level::durable;
+  client.awaits_majority = random_.one_in(3);
   client.guard = {};
   if (client.lease) {
     client.guard = client.lease, client.at = client.lease_node;
@@ -366,18 +366,16 @@ void SimPayers::take_answer(Client& client) {
 
 // As api/wait.cc: the daemon is told, and sees what is waited for.
 void SimPayers::wait_on(const Client& client, const Place* place) {
-  if (place)
-    (void)arena::prepare_wait(place->store().own_event(
-        client.level == Level::durable ? arena::kDurableEvent : arena::kQuorumEvent));
+  if (place) {
+    (void)arena::prepare_wait(place->store().own_event(arena::kDurableEvent));
+    if (client.awaits_majority) (void)arena::prepare_wait(place->store().own_event(arena::kQuorumEvent));
+  }
   node(client.at).demand();
 }
 
 // Before the standing: what was reached when the position was held, was reached by that commit.
-std::optional<Code> SimPayers::fate_of(const Place& place, Position position, Level level) const {
-  Position word = log::durable_position(place.store());
-  if (level == Level::quorum && log::quorum_position(place.store()).lsn() > word.lsn())
-    word = log::quorum_position(place.store());
-  const bool is_reached = position.lsn() <= word.lsn();
+std::optional<Code> SimPayers::fate_of(const Place& place, Position position) const {
+  const bool is_reached = position.lsn() <= log::durable_position(place.store()).lsn();
   if (options_.bug == SimBug::positions_without_term)
     return is_reached ? std::optional(Code{}) : std::nullopt;
   switch (log::standing_of(place.store(), position)) {
@@ -393,7 +391,7 @@ std::optional<Code> SimPayers::fate_of(const Place& place, Position position, Le
 
 void SimPayers::poll(Client& client) {
   const Place* const place = place_of(client, client.at);
-  const auto fate = place ? fate_of(*place, client.position, client.level) : std::nullopt;
+  const auto fate = place ? fate_of(*place, client.position) : std::nullopt;
   if (!fate && events_.now() < client.until_ns) return wait_on(client, place);
   if (fate && *fate == Code{}) return settle(client, client.refusal);
   if (fate && *fate == Code::undone) {
@@ -407,15 +405,14 @@ void SimPayers::poll(Client& client) {
 }
 
 void SimPayers::settle(Client& client, Code refusal) {
-  events_.note(client.who(), client.level == Level::durable ? "has durable" : "has quorum",
+  events_.note(client.who(), "has durable",
                client.id, client.position.value);
   answers_.push_back({.id = client.id,
                       .position = client.position,
-                      .level = client.level,
                       .refusal = refusal,
                       .at_ns = events_.now(),
                       .sent_ns = client.begun_ns});
-  if (client.level == Level::durable && !node(client.at).is_blind())
+  if (!node(client.at).is_blind())
     truth_.told_durable(client.position);
   counts_.guarded += client.guard && refusal == Code{};
   client.id = 0;

@@ -1,6 +1,6 @@
 // Those who pay on the hosts of a simulated cluster. A client has one payment at a time and sends
-// it, under the same id, to whichever host leads, until it knows what became of it at the level
-// that it wants. What it was told it keeps: at the end, or when it is contradicted, that is held
+// it, under the same id, to whichever host leads, until its answer is durable.
+// What it was told it keeps: at the end, or when it is contradicted, that is held
 // against the books.
 //
 // Some of the clients hold a lease while they pay. Some are stopped in the middle of a payment, at
@@ -38,7 +38,6 @@ struct SimPayersOptions {
 struct SimAnswer {
   uint64_t id = 0;
   Position position;
-  Level level = Level::memory;
   Code refusal{};  // of one that is recorded
   int64_t at_ns = 0, sent_ns = 0;
 };
@@ -95,7 +94,7 @@ class SimPayers {
   void wait_on(const Client& client, const Place* place);
   bool is_refused(const Place& place) const;
   // Nothing: it is not decided.
-  std::optional<Code> fate_of(const Place& place, Position position, Level level) const;
+  std::optional<Code> fate_of(const Place& place, Position position) const;
   int64_t some(int64_t ns) {
     return static_cast<int64_t>(random_.below(static_cast<uint64_t>(ns) + 1));
   }

@@ -22,11 +22,6 @@ SimScene::SimScene(const SimSceneOptions& options)
                        .bug = options.bug,
                        .directory = directory_.path() + "/" + std::to_string(id),
 .preferred_leader = options.preferred_leader}));
-  truth_.set_holds([this](uint64_t node, uint64_t index,
-                          uint64_t term) { return nodes_[node - 1]->term_at(index) == term; },
-                   [this](uint64_t node, uint64_t index, uint64_t term) {
-                     return nodes_[node - 1]->has_lost(index, term);
-                   });
   network_.set_all(link_);
   payers_ = std::make_unique<SimPayers>(
       events_, truth_, nodes_,

@@ -81,15 +81,6 @@ void SimTruth::on_committed(uint64_t node, const LogEntry& entry) {
   if (entry.type == journal::EntryType::records) take_records(entry);
 }
 
-void SimTruth::on_restarted() {
-  for (auto& [lsn, told] : quorum_told_) {
-    if (told.is_excused || has(told.position)) continue;
-    uint64_t count = 0;
-    for (const uint64_t node : told.voters) count += holds_(node, told.index, told.term);
-    told.is_excused = count <= told.voters.size() / 2;
-  }
-}
-
 // --- the history ---
 
 void SimTruth::take_records(const LogEntry& entry) {
@@ -159,11 +150,6 @@ void SimTruth::take_payment(const log::Record& record) {
 void SimTruth::check_against_told(Position position) {
   if (undone_told_.contains(position))
     fail("somebody was told that " + text(position) + " is undone, and it is there");
-  const auto quorum = quorum_told_.find(position.lsn());
-  if (quorum != quorum_told_.end() && quorum->second.position != position &&
-      !quorum->second.is_excused)
-    fail(text(quorum->second.position) + " was told to be in a majority's memory, and " +
-         text(position) + " is there instead");
 }
 
 bool SimTruth::has(Position position) const {
@@ -191,24 +177,6 @@ void SimTruth::told_durable(Position position) {
          (position.lsn() <= end().lsn() ? " with another record there" : ""));
 }
 
-void SimTruth::told_quorum(Position position, uint64_t index, uint64_t term,
-                           std::vector<uint64_t> voters) {
-  if (position.value == 0 || has(position)) return;
-  // Told late, by a leader that does not know yet that others went on without those that crashed.
-  const bool is_undone = position.lsn() <= records_.size();
-  Told told{position, index, term, std::move(voters), is_undone};
-  if (is_undone && !had_majority(told))
-    return fail(text(position) + " was told to be in a majority's memory, and never was");
-  quorum_told_.try_emplace(position.lsn(), std::move(told));
-}
-
-bool SimTruth::had_majority(const Told& told) const {
-  uint64_t count = 0;
-  for (const uint64_t node : told.voters)
-    count += holds_(node, told.index, told.term) || lost_(node, told.index, told.term);
-  return count > told.voters.size() / 2;
-}
-
 void SimTruth::told_undone(Position position) {
   if (has(position))
     fail("somebody was told that " + text(position) + " is undone, and it is there");
@@ -223,24 +191,6 @@ std::optional<SimTruth::Paid> SimTruth::paid(uint64_t id) const {
   const auto found = payments_.find(id);
   if (found == payments_.end()) return std::nullopt;
   return found->second;
-}
-
-void SimTruth::check_told_quorum() {
-  for (const auto& [lsn, told] : quorum_told_)
-    if (!told.is_excused && !has(told.position))
-      fail(text(told.position) + " was told to be in a majority's memory, and is lost");
-}
-
-bool SimTruth::is_excused(Position position) const {
-  for (auto it = quorum_told_.lower_bound(position.lsn()); it != quorum_told_.end(); ++it)
-    if (it->second.is_excused && it->second.position.term() == position.term()) return true;
-  return false;
-}
-
-uint64_t SimTruth::excused() const {
-  uint64_t count = 0;
-  for (const auto& [lsn, told] : quorum_told_) count += told.is_excused && !has(told.position);
-  return count;
 }
 
 }  // namespace casbook::test

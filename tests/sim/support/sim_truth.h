@@ -4,8 +4,7 @@
 //   agreement   an entry, once committed anywhere, is that everywhere, and for good
 //   leaders     a term has one leader, and one book that was opened in it
 //   told        what was called durable is in the history at once and for ever. What was called
-//               quorum comes to be in it; but where crashes took it from so many memories that less
-//               than a majority had it left, it may be lost. What was called undone is never in it.
+//               undone is never in it.
 //   money       every record leaves the sum of all accounts as it is, and finds the words as those
 //               before left them; an id pays once
 //   leases      tokens grow; a guarded payment finds its lease held by that token
@@ -46,21 +45,13 @@ class SimTruth {
   // --- nodes ---
   void on_role(uint64_t node, uint64_t term, raft::Role role);
   void on_opened(uint64_t node, uint64_t term);
-  // Whether the node's log has an entry of that term at that index, now or when it went down.
-  using Holds = std::function<bool(uint64_t node, uint64_t index, uint64_t term)>;
-  // `lost`: it had it, and a crash took it.
-  void set_holds(Holds holds, Holds lost) { holds_ = std::move(holds), lost_ = std::move(lost); }
   void on_committed(uint64_t node, const raft::LogEntry& entry);
-  // A node is back from a crash with what its disk had.
-  void on_restarted();
   uint64_t committed_index() const { return entries_.size(); }
   // Of the last record in the history.
   Position end() const { return records_.empty() ? Position{} : records_.back().position; }
 
   // --- callers ---
   void told_durable(Position position);
-  // `voters`: those of whom it was a majority.
-  void told_quorum(Position position, uint64_t index, uint64_t term, std::vector<uint64_t> voters);
   void told_undone(Position position);
   // Of a commit just made, which may be undone yet: no other has it, ever.
   void told_token(Position token);
@@ -78,12 +69,7 @@ class SimTruth {
   // The value of a word as of the end of the history.
   uint64_t word(commit::Unit unit, uint32_t word) const;
 
-  // At the end, when nothing is under way.
-  void check_told_quorum();
   uint64_t payments() const { return payments_.size(); }
-  // Told to be in a majority's memory, with or by a later one, and lost with the memories.
-  bool is_excused(Position position) const;
-  uint64_t excused() const;
 
  private:
   struct Word {
@@ -93,14 +79,6 @@ class SimTruth {
     Position position;
     uint64_t hash = 0;
   };
-  struct Told {
-    Position position;
-    uint64_t index = 0, term = 0;
-    std::vector<uint64_t> voters{};
-    bool is_excused = false;
-  };
-  // At the moment, or before crashes took it.
-  bool had_majority(const Told& told) const;
   void take_records(const raft::LogEntry& entry);
   void take_record(std::span<const uint64_t> words);
   void take_change(const log::Record& record, const log::Change& change, int64_t& sum);
@@ -109,7 +87,6 @@ class SimTruth {
   static uint64_t key(commit::Unit unit, uint32_t word) { return unit << 8 | word; }
 
   SimEvents& events_;
-  Holds holds_, lost_;
   std::string violation_;
   std::unique_ptr<arena::Mapping> mapping_;  // for `tables_`, which outlive any host's book
   std::optional<book::Tables> tables_;
@@ -119,7 +96,6 @@ class SimTruth {
   std::unordered_map<uint64_t, Word> words_;
   std::map<uint64_t, Paid> payments_;
   std::map<uint64_t, Lease> guards_;
-  std::map<uint64_t, Told> quorum_told_;  // by lsn
   std::set<Position> undone_told_, tokens_told_;
 };
 

@@ -276,7 +276,7 @@ void ClusterChaos::run(uint64_t seconds) {
   ASSERT_TRUE(await_progress()) << "nobody pays any more\n" << run_.all_events(30);
   last_term_ = highest_term();
   run_.stop_payers();
-  run_.expect_sound({.is_quorum_kept = !options_.kills});
+  run_.expect_sound();
   if (testing::Test::HasFailure()) std::printf("%s", run_.all_events(30).c_str());
 }
 

@@ -17,7 +17,7 @@ namespace casbook::test_support {
 
 struct ClusterChaosOptions {
   uint32_t hosts = 3;
-  // Daemons are killed and memories lost; without it only stopped and cut off, and `quorum` holds.
+  // Daemons are killed and memories lost; without it only stopped and cut off.
   bool kills = true;
   // Two halves now and then, and one host that is in both.
   bool bridges = false;

@@ -39,8 +39,7 @@ uint64_t digest_of_cells(const std::string& book_name) {
   return digest;
 }
 
-void check_clients(const Book& book, const ClusterTruth& truth, Promise promise,
-                   HostReport& report) {
+void check_clients(const Book& book, const ClusterTruth& truth, HostReport& report) {
   const auto clients = workload::Clients::find(book, kClients);
   if (!clients) {
     const auto has_begun = [](const auto& client) { return client.begun() != 0; };
@@ -50,8 +49,7 @@ void check_clients(const Book& book, const ClusterTruth& truth, Promise promise,
   }
   workload::Reconciler reconciler(book);
   for (uint32_t client = 0; client < kClients; ++client)
-    reconcile(reconciler, *clients, client, truth.clients[client],
-              kind_of(client) != ClientKind::quorum || promise.is_quorum_kept);
+    reconcile(reconciler, *clients, client, truth.clients[client]);
   const workload::Reconciliation& found = reconciler.result();
   report.executed = found.in_book;
   report.wrong = found.wrong();
@@ -81,8 +79,7 @@ void look_on_host(const std::string& book_name, HostReport& report) {
   report.term = book->status().term;
 }
 
-void check_on_host(const std::string& book_name, const ClusterTruth& truth, Promise promise,
-                   HostReport& report) {
+void check_on_host(const std::string& book_name, const ClusterTruth& truth, HostReport& report) {
   report = {};
   look_on_host(book_name, report);
   const auto book = Book::observe(book_name);
@@ -90,7 +87,7 @@ void check_on_host(const std::string& book_name, const ClusterTruth& truth, Prom
     ++report.problems;
     return say(report, book.error().message());
   }
-  check_clients(*book, truth, promise, report);
+  check_clients(*book, truth, report);
   check_undone(*book, truth, report);
   const auto audit = book->audit();
   if (!audit || !audit->ok) {

@@ -7,11 +7,6 @@
 
 namespace casbook::test_support {
 
-// Which levels were promised for good: `quorum` is not while daemons are killed.
-struct Promise {
-  bool is_quorum_kept = false;
-};
-
 struct HostReport {
   uint64_t position, durable, term;
   uint64_t digest;  // of all words of all cells, with their versions
@@ -23,8 +18,7 @@ struct HostReport {
 };
 
 // In a process of that host, while nobody pays.
-void check_on_host(const std::string& book_name, const ClusterTruth& truth, Promise promise,
-                   HostReport& report);
+void check_on_host(const std::string& book_name, const ClusterTruth& truth, HostReport& report);
 // The same, only where the book is.
 void look_on_host(const std::string& book_name, HostReport& report);
 

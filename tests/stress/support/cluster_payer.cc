@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <optional>
 
+#include "api/book_impl.h"
 #include "support/child_process.h"
 
 namespace casbook::test_support {
@@ -39,9 +40,9 @@ class Payer {
   Payer(uint32_t host, Book& book, Session session, ClusterTruth& truth)
       : host_(host), book_(book), session_(std::move(session)), truth_(truth) {}
 
-  // Until the book is to be attached anew.
+  // Pays while this host leads, or until the book is to be attached anew.
   void run() {
-    for (uint64_t turn = 0; truth_.must_stop == 0; ++turn) {
+    for (uint64_t turn = 0; truth_.must_stop == 0 && leads(); ++turn) {
       if (!clients_ && !find_accounts()) return;
       const bool goes_on = turn % kPaymentsPerGrant == 0 ? take_lease() : true;
       if (!goes_on || !pay_for(static_cast<uint32_t>(turn % kClients))) return;
@@ -49,6 +50,7 @@ class Payer {
   }
 
  private:
+  bool leads() const { return static_cast<bool>(api::check_leading(*BookAccess::core_of(book_))); }
   bool find_accounts() {
     for (int tries = 0; !clients_ && tries < 2; ++tries) {
       if (auto found = workload::Clients::find(book_, kClients))
@@ -67,15 +69,13 @@ class Payer {
     const Result<Receipt> answer = pay(client, number, clients_->payment(client, number));
     if (!answer) return note(answer.error());
     if (!journal.end(number, answer->position)) truth_.note_lie(Lie::two_positions);
-    if (truth_.last_leader.exchange(host_) != host_) ++truth_.leader_changes;
+    if (leads() && truth_.last_leader.exchange(host_) != host_) ++truth_.leader_changes;
     sleep_us(std::max<int64_t>(kClusterPauseUs, static_cast<int64_t>(truth_.pause_us.load())));
     return true;
   }
   Result<Receipt> pay(uint32_t client, uint64_t number, const Payment& payment) {
     if (kind_of(client) == ClientKind::durable)
       return session_.pay(payment, Level::durable, kPatience);
-    if (kind_of(client) == ClientKind::quorum)
-      return session_.pay(payment, Level::quorum, kPatience);
     auto receipt = session_.pay(payment);
     if (!receipt) return receipt;
     const auto reached = book_.wait(receipt->position, Level::durable, kPatience);

@@ -112,18 +112,18 @@ void ClusterRun::lose_memory(uint32_t host) {
   EXPECT_TRUE(hosts_.lose_memory(host));
 }
 
-void ClusterRun::end(Promise promise) {
+void ClusterRun::end() {
   hosts_.wire().heal();
   daemons_->start_all();
   start_payers();
   ASSERT_TRUE(await_progress()) << "nobody pays any more\n" << all_events();
   stop_payers();
-  expect_sound(promise);
+  expect_sound();
 }
 
-void ClusterRun::expect_sound(Promise promise) {
+void ClusterRun::expect_sound() {
   ASSERT_TRUE(await_equal_positions()) << positions() << all_events();
-  check(promise);
+  check();
   if (testing::Test::HasFailure()) std::printf("%s", all_events().c_str());
 }
 
@@ -150,10 +150,10 @@ bool ClusterRun::await_equal_positions() {
       kConvergenceSeconds);
 }
 
-void ClusterRun::check(Promise promise) {
+void ClusterRun::check() {
   for (uint32_t host = 1; host <= count(); ++host) {
     HostReport& report = (*reports_)[host - 1];
-    EXPECT_TRUE(on_host(host, [&] { check_on_host(book(), *truth_, promise, report); }));
+    EXPECT_TRUE(on_host(host, [&] { check_on_host(book(), *truth_, report); }));
     EXPECT_TRUE(report.is_sound()) << "host " << host << "\n" << report.text;
     EXPECT_EQ(report.digest, (*reports_)[0].digest) << "hosts " << host << " and 1 differ";
     EXPECT_EQ(report.executed, (*reports_)[0].executed);

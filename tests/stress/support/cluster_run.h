@@ -57,15 +57,15 @@ class ClusterRun {
   }
   void lose_memory(uint32_t host);
   // Heals, lets them pay, stops them, and checks all that is promised.
-  void end(Promise promise);
+  void end();
   // While nobody pays: all has reached all hosts; the books are equal, hold what was answered, each
   // payment once.
-  void expect_sound(Promise promise);
+  void expect_sound();
   std::string all_events(size_t lines = 40) const;
 
  private:
   bool await_equal_positions();
-  void check(Promise promise);
+  void check();
   std::string positions();
 
   Shared<ClusterTruth> truth_;

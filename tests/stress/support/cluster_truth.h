@@ -19,13 +19,12 @@ namespace casbook::test_support {
 constexpr uint32_t kClients = 6;
 constexpr uint32_t kUndoneMax = 4096;
 
-// How a client pays, and what it may rely on.
+// How a client pays.
 enum class ClientKind {
   durable,        // pay(payment, durable)
   waits_durable,  // pay(payment), then wait(position, durable)
-  quorum,         // pay(payment, quorum)
 };
-constexpr ClientKind kind_of(uint32_t client) { return static_cast<ClientKind>(client % 3); }
+constexpr ClientKind kind_of(uint32_t client) { return static_cast<ClientKind>(client % 2); }
 
 // A position that was said to be undone.
 struct Undone {

@@ -12,10 +12,9 @@ using namespace std::chrono_literals;
 
 constexpr int kPatienceSeconds = 30;
 
-ClusterPlan plan(uint32_t members, bool forwards) {
+ClusterPlan plan(uint32_t members) {
   ClusterPlan plan;
   plan.members = members;
-  if (forwards) plan.cluster = "forward = true\n";
   // The ring keeps all records of a run.
   plan.arena =
       "accounts = 256\npayments = 40000\nrecords = 32768\nleases = 256\nledgers = 4\n"
@@ -28,11 +27,11 @@ constexpr uint64_t kFirstId = 3'000'000;  // of accounts; not those of the clien
 
 }  // namespace
 
-HistoryCluster::HistoryCluster(uint32_t hosts, uint64_t seed, uint32_t members, bool forwards)
-    : founders_(members), forwards_(forwards), load_({.count = hosts, .seed = seed}) {}
+HistoryCluster::HistoryCluster(uint32_t hosts, uint64_t seed, uint32_t members)
+    : founders_(members), load_({.count = hosts, .seed = seed}) {}
 
 bool HistoryCluster::begin(uint32_t accounts) {
-  load_.make_daemons(plan(founders_, forwards_));
+  load_.make_daemons(plan(founders_));
   load_.daemons().start_all();
   const auto open_all = [&] {
     auto book = Book::attach(load_.daemons().book());
@@ -75,7 +74,7 @@ Child HistoryCluster::start_caller(uint32_t host, uint32_t number, bool is_uncon
                             .level = Level::durable,
                             .patience = 300ms,
                             .is_unconfirmed = is_unconfirmed,
-                            .forwards = forwards_});
+                            .forwards = true});
       body(caller);
     }
   });
@@ -160,7 +159,7 @@ void HistoryCluster::take_log(uint32_t host) {
 
 std::optional<std::vector<std::string>> HistoryCluster::problems() {
   heal();
-  load_.expect_sound({.is_quorum_kept = true});
+  load_.expect_sound();
   take_logs();
   if (records_.empty() || records_.rbegin()->first != records_.size()) return std::nullopt;
   HistoryWitness witness;

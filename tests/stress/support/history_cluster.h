@@ -20,7 +20,7 @@ class HistoryCluster {
   static constexpr uint32_t kAccountsMax = 128;  // the first has no limits
 
   // Those behind the first `members` wait to be added; 0: there are none.
-  HistoryCluster(uint32_t hosts, uint64_t seed, uint32_t members = 0, bool forwards = false);
+  HistoryCluster(uint32_t hosts, uint64_t seed, uint32_t members = 0);
 
   ClusterRun& load() { return load_; }
   HistoryWorld& world() { return *world_; }
@@ -74,7 +74,6 @@ class HistoryCluster {
   Shared<std::array<Account, kAccountsMax>> accounts_;
   Shared<Log> log_;
   const uint32_t founders_;
-  const bool forwards_;
   ClusterRun load_;
   std::map<uint64_t, LoneRecord> records_;  // by LSN
   std::vector<std::string> differences_;

@@ -58,13 +58,12 @@ class Levels : public testing::Test {
 };
 
 TEST_F(Levels, WithoutAJournalOnlyMemoryIsGivenAndNothingElseIsDone) {
-  for (const Level level : {Level::durable, Level::quorum}) {
-    EXPECT_EQ(code_of(book_.session.pay(payment(1), level, milliseconds(10))),
-              Code::level_unavailable);
-    EXPECT_EQ(code_of(book_.book.lookup(payment_id(1))), Code::payment_missing);
-    EXPECT_EQ(code_of(book_.book.wait(book_.book.position(), level, milliseconds(10))),
-              Code::level_unavailable);
-  }
+  EXPECT_EQ(code_of(book_.session.pay(payment(1), Level::durable, milliseconds(10))),
+            Code::level_unavailable);
+  EXPECT_EQ(code_of(book_.book.lookup(payment_id(1))), Code::payment_missing);
+  EXPECT_EQ(code_of(book_.book.wait(book_.book.position(), Level::durable, milliseconds(10))),
+            Code::level_unavailable);
+  EXPECT_EQ(code_of(book_.book.read_log({}, Level::durable)), Code::level_unavailable);
   EXPECT_EQ(code_of(book_.session.pay(payment(1), Level::memory, milliseconds(10))), kDone);
 }
 
@@ -233,7 +232,6 @@ TEST_F(Levels, ALogReaderStopsAtTheDurablePosition) {
   EXPECT_EQ(read(durable), std::vector<Position>{second});
   EXPECT_EQ(read(waiting), std::vector<Position>{second});
   EXPECT_EQ(code_of(book_.book.read_log(Position::of(2, second.lsn() + 5))), Code::undone);
-  EXPECT_EQ(code_of(book_.book.read_log(second, Level::quorum)), Code::level_unavailable);
 }
 
 TEST_F(Levels, StatusTellsWhatTheJournalSays) {

@@ -95,7 +95,7 @@ TEST_F(Positions, RecordedRefusalsSayThatTheyAre) {
 TEST_F(Positions, WhatTheBookSaysNothingAboutHasNone) {
   expect_without_position(book_.session.pay(Payment(payment_id(1)).debit(a_, 1)),
                           Code::bad_argument);
-  expect_without_position(book_.session.pay(payment(1), Level::quorum, milliseconds(0)),
+  expect_without_position(book_.session.pay(payment(1), Level::durable, milliseconds(0)),
                           Code::level_unavailable);
   must(book_.book.set_quarantine(true));
   expect_without_position(book_.session.pay(payment(1)), Code::quarantined);

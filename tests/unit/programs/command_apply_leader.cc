@@ -46,9 +46,9 @@ class ApplyInACluster : public ApplyBook {
     return text;
   }
   // Starts a file, and takes the lead away while it waits for a majority for its first rows.
-  void start_into_an_election() {
+  void start_into_an_election(const char* wait = "25s") {
     const uint64_t before = book_->activity().payments;
-    running_.emplace(bench_.program(), words(rows(kRows), {"--wait", "25s", "--quorum"}));
+    running_.emplace(bench_.program(), words(rows(kRows), {"--wait", wait}));
     // The command reads the whole file first, which is slow under qemu.
     ASSERT_TRUE(await([&] { return book_->activity().payments > before; }, 60));
     replicate::announce_leader(*store_, {0, 0, ""});
@@ -76,33 +76,31 @@ TEST_F(ApplyInACluster, WaitsThroughAnElectionThatThisHostWins) {
   EXPECT_EQ(ended.object().at("executed"), kRows);
 }
 
-TEST_F(ApplyInACluster, ReportsTheNewLeaderWhenAnotherHostWins) {
-  ASSERT_NO_FATAL_FAILURE(start_into_an_election());
-  announce_following(*store_, 2);
+TEST_F(ApplyInACluster, CountsTheExecutedRowsIfNoLeaderIsElected) {
+  ASSERT_NO_FATAL_FAILURE(start_into_an_election("5s"));
   const Ended ended = running_->wait();
   EXPECT_EQ(ended.exit_code, 4);
   EXPECT_EQ(ended.object().at("refused"), 0);
   EXPECT_EQ(run({"balance", "b", "bob", "--memory", "--json"}).object().at("available"),
             ended.object().at("executed").dump() + ".00");
-  EXPECT_THAT(ended.err, HasSubstr("node 2 at 10.0.0.2:7400 is the leader: apply the same file"));
+  EXPECT_THAT(ended.err, HasSubstr("knows of no leader"));
 }
 
-TEST_F(ApplyInACluster, ReportsNoRowAsExecutedWithoutAQuorum) {
+TEST_F(ApplyInACluster, ReportsNoRowAsExecutedWithoutAMajority) {
   const Ended ended = apply(rows(3), {"--wait", "100ms"});
   EXPECT_EQ(ended.exit_code, 4);
   EXPECT_EQ(ended.object().at("unanswered"), 3);
   EXPECT_THAT(apply(rows(3), {"--wait", "0s"}).err, HasSubstr("--wait: expected"));
 }
 
-TEST_F(ApplyInACluster, AFollowerNamesTheLeaderAndSendsNothing) {
+TEST_F(ApplyInACluster, AFollowerWithoutALeaderSendsNothing) {
   announce_following(*store_, 2);
-  const Ended ended = apply(rows(3), {"--wait", "1h"});
+  replicate::announce_leader(*store_, {0, 0, ""});
+  const Ended ended = apply(rows(3), {"--wait", "100ms"});
   EXPECT_EQ(ended.exit_code, 4);
   EXPECT_EQ(ended.object().at("outcome"), "not_leader");
-  EXPECT_THAT(ended.err, HasSubstr("node 2 at 10.0.0.2:7400 is the leader"));
+  EXPECT_THAT(ended.err, HasSubstr("no leader"));
   EXPECT_EQ(rejects(), "");
-  replicate::announce_leader(*store_, {0, 0, ""});
-  EXPECT_THAT(apply(rows(3), {"--wait", "100ms"}).err, HasSubstr("knows of no leader"));
 }
 
 TEST_F(ApplyInACluster, ABookIsNeverMissingWhileItsFileIsExchanged) {

@@ -143,19 +143,11 @@ TEST_F(CommandCluster, StatusOfABookWithoutOneSaysSo) {
   EXPECT_EQ(run({"cluster", "status", "b", "--interval", "1s"}).exit_code, 2) << "of --watch";
 }
 
-TEST_F(CommandCluster, QuorumWithoutOneIsRefusedAndNothingMoves) {
+TEST_F(CommandCluster, AnUnknownLevelIsRefusedAndNothingMoves) {
   const Ended refused = pay("p", "bank", "bob", "1.00", {"--quorum"});
-  EXPECT_EQ(refused.exit_code, 4);
-  EXPECT_EQ(refused.object().at("outcome"), "level_unavailable");
-  EXPECT_EQ(refused.object().at("final"), false);
-  EXPECT_EQ(refused.object().at("detail"),
-            "the level quorum needs a cluster, and this book is on a single host");
-  EXPECT_EQ(run({"payment", "show", "b", "p"}).exit_code, 1);
+  EXPECT_EQ(refused.exit_code, 2);
+  EXPECT_THAT(refused.err, HasSubstr("--quorum"));
   EXPECT_EQ(available("bob"), "0.00");
-  EXPECT_EQ(pay("p", "bank", "bob", "1.00").object().at("replayed"), false);
-  const Ended both = pay("q", "bank", "bob", "1.00", {"--quorum", "--durable"});
-  EXPECT_EQ(both.exit_code, 2);
-  EXPECT_THAT(both.err, HasSubstr("--durable excludes --quorum"));
 }
 
 // One host is its own majority: what it shows is linearizable.
@@ -184,12 +176,13 @@ TEST_F(CommandCluster, StatusSaysHowOftenAnotherDiskWasRefused) {
 }
 
 // What is missing in a book that follows may be there at the leader.
-TEST_F(CommandCluster, WhoWantsToWriteOnAFollowerIsSentToTheLeaderWhateverIsMissingHere) {
+TEST_F(CommandCluster, AFollowerWithoutALeaderRefusesChangesWhateverIsMissingHere) {
   auto mapping = arena::attach(bench_.directory(), "b", arena::Access::read_write);
   ASSERT_TRUE(mapping);
   const commit::Store store(**mapping);
   commit::Executor(store).seal(1);
   test_support::announce_following(store, 2);
+  replicate::announce_leader(store, {});
   // A daemon lives, as far as sessions see.
   auto book = Book::attach("b", bench_.directory());
   const auto journal = book->follow(log::kJournalFollower, FullPolicy::drop_follower);
@@ -205,14 +198,14 @@ TEST_F(CommandCluster, WhoWantsToWriteOnAFollowerIsSentToTheLeaderWhateverIsMiss
                              "--amount", "1", "--ledger", "none"}};
   for (const Words& words : attempts) {
     Words all = words;
-    all.push_back("--json");
+    all.insert(all.end(), {"--json", "--timeout", "50ms"});
     const Ended ended = run(all);
     SCOPED_TRACE(words[0] + " " + words[1] + ": " + ended.err);
     EXPECT_EQ(ended.object().at("outcome"), "not_leader");
-    EXPECT_EQ(ended.object().at("detail"), "node 2 at 10.0.0.2:7400 leads");
+    EXPECT_EQ(ended.object().at("detail"), "no leader is known");
     EXPECT_EQ(ended.object().at("final"), false);
   }
-  EXPECT_EQ(run({"balance", "b", "alice"}).exit_code, 4);
+  EXPECT_EQ(run({"balance", "b", "alice", "--timeout", "50ms"}).exit_code, 4);
   EXPECT_EQ(run({"balance", "b", "none", "--memory", "--json"}).object().at("outcome"), "account_missing")
       << "a read is of this book";
 }

@@ -67,7 +67,9 @@ TEST_F(FollowerRebuild, OfAllIsTheLeadersArena) {
   EXPECT_TRUE(audit.ok);
   EXPECT_EQ(audit.position, built.last);
   Session session = must(book.open_session(Level::memory));
-  EXPECT_EQ(code_of(session.try_acquire("till")), Code::not_leader);
+  const Payment payment =
+      Payment(payment_id(9)).debit(leader_.book.world, 5).credit(leader_.accounts[0], 5);
+  EXPECT_EQ(code_of(session.pay(payment)), Code::not_leader);
   EXPECT_TRUE(book.check().ok);
 }
 

@@ -84,11 +84,11 @@ TEST(Requests, OfAnotherFormAreMalformed) {
 TEST(HeldAnswers, AreSentInOrderOnceEachReachesItsLevel) {
   AnswerQueue answers;
   answers.push("a");
-  answers.push("b", {Level::quorum, Effect::pays, 5, 100});
+  answers.push("b", {Level::durable, Effect::pays, 4, 100});
   answers.push("c", {Level::durable, Effect::pays, 5, 100});
   answers.push("d");
   for (const auto& [marks, sendable] :
-       {std::pair{Watermarks{4, 4}, "a"}, {{5, 4}, "ab"}, {{5, 5, true}, "abcd"}}) {
+       {std::pair{Watermarks{3}, "a"}, {{4}, "ab"}, {{5, true}, "abcd"}}) {
     EXPECT_TRUE(answers.settle(marks, 99));
     EXPECT_EQ(answers.sendable(), sendable);
   }
@@ -98,21 +98,18 @@ TEST(HeldAnswers, AreSentInOrderOnceEachReachesItsLevel) {
 
 TEST(HeldAnswers, ReportOneWaitForThoseThatBeginAndEndTogether) {
   AnswerQueue answers;
-  answers.push("a", {.level = Level::quorum, .lsn = 1, .deadline_ms = 100, .began_ns = 10});
+  answers.push("a", {.level = Level::durable, .lsn = 1, .deadline_ms = 100, .began_ns = 10});
   answers.push("b", {.level = Level::durable, .lsn = 2, .deadline_ms = 100, .began_ns = 10});
   answers.push("not measured", {.level = Level::durable, .lsn = 2, .deadline_ms = 100});
   answers.push("c", {.level = Level::durable, .lsn = 3, .deadline_ms = 100, .began_ns = 10});
   answers.push("d", {.level = Level::durable, .lsn = 4, .deadline_ms = 100, .began_ns = 20});
   answers.push("overdue", {.level = Level::durable, .lsn = 5, .deadline_ms = 100, .began_ns = 30});
-  using Waits = std::vector<std::pair<Level, int64_t>>;
+  using Waits = std::vector<int64_t>;
   Waits waits;
-  const auto observe = [&](Level level, int64_t began_ns) { waits.emplace_back(level, began_ns); };
-  EXPECT_TRUE(answers.settle({.quorum_lsn = 4, .durable_lsn = 4}, 100, observe));
+  const auto observe = [&](int64_t began_ns) { waits.push_back(began_ns); };
+  EXPECT_TRUE(answers.settle({.durable_lsn = 4}, 100, observe));
   EXPECT_EQ(answers.awaited(), nullptr);
-  EXPECT_EQ(
-      waits,
-      (Waits{
-          {Level::quorum, 10}, {Level::durable, 10}, {Level::durable, 20}, {Level::durable, 30}}));
+  EXPECT_EQ(waits, (Waits{10, 20, 30}));
 }
 
 TEST(HeldAnswers, StopAtALockWhoseOutcomeAClusterLeftUnknown) {
@@ -169,7 +166,7 @@ TEST(HeldAnswers, ALastingAnswerOfADeposedLeaderHasToBeDurable) {
   AnswerQueue answers;
   answers.push("a", {.lsn = 5, .deadline_ms = 100, .round = 1, .is_lasting = true});
   for (const auto& [lsn, sendable] : {std::pair{4u, ""}, {5u, "a"}}) {
-    EXPECT_TRUE(answers.settle({.quorum_lsn = 5, .durable_lsn = lsn, .has_lost_lead = true}, 0));
+    EXPECT_TRUE(answers.settle({.durable_lsn = lsn, .has_lost_lead = true}, 0));
     EXPECT_EQ(answers.sendable(), sendable);
   }
 }

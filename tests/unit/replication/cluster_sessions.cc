@@ -7,6 +7,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "api/book_impl.h"
 #include "arena/duration_line.h"
 #include "arena/event.h"
 #include "support/child_process.h"
@@ -34,6 +35,14 @@ class Cluster : public testing::Test {
     return Payment(payment_id(id)).debit(book_.world, 1).credit(a_, 1);
   }
   Result<Receipt> pay(uint64_t id) { return book_.session.pay(payment(id)); }
+  // Makes the book that of an event loop, which reports what a program's session would forward.
+  void keep_calls_local() {
+    book_.book = BookAccess::wrap(BookAccess::core_of(book_.book));
+    book_.session = must(book_.book.open_session(Level::memory));
+  }
+  Result<void> wait_for_majority(Position position, milliseconds timeout = {}) const {
+    return api::wait_for_majority(*BookAccess::core_of(book_.book), position, false, timeout);
+  }
   const commit::Store& store() const { return below_.store(); }
   arena::ReplicationLines& lines() { return store().replication(); }
 
@@ -50,6 +59,7 @@ TEST_F(Cluster, TheLeadersSessionsPay) {
 }
 
 TEST_F(Cluster, PastTheTimeNothingIsCommittedAndTheLeaderIsNamed) {
+  keep_calls_local();
   const Lease lease = must(book_.session.try_acquire("till", {.ttl = std::chrono::hours(1)})).lease;
   must(pay(1));
   const Position before = book_.book.position();
@@ -83,6 +93,18 @@ TEST_F(Cluster, PastTheTimeNothingIsCommittedAndTheLeaderIsNamed) {
   EXPECT_EQ(code_of(pay(2)), kDone);
 }
 
+TEST_F(Cluster, AFollowersCallWaitsForALeaderAndThenNeedsTheDaemon) {
+  announce_following(store(), 2);
+  replicate::announce_leader(store(), {});
+  const int64_t began = monotonic_ns();
+  EXPECT_EQ(code_of(book_.session.pay(payment(1), Level::durable, milliseconds(20))),
+            Code::not_leader);
+  EXPECT_GE(monotonic_ns() - began, 20'000'000);
+  announce_following(store(), 2);
+  EXPECT_EQ(code_of(book_.session.pay(payment(1), Level::durable, milliseconds(20))),
+            Code::level_unavailable);
+}
+
 TEST_F(Cluster, OfSeveralRefusalsTheFirstIsAnswered) {
   announce_leading_until(store(), 1);
   EXPECT_EQ(code_of(book_.session.pay(Payment(payment_id(1)))), Code::bad_argument);
@@ -105,6 +127,7 @@ TEST_F(Cluster, AShutGateIsThatOfAFollower) {
 
 // The time is over while a caller waits for a lease.
 TEST_F(Cluster, WhoWaitsForALeaseLearnsThatItMovedOn) {
+  keep_calls_local();
   must(book_.session.try_acquire("till", {.ttl = std::chrono::hours(1)}));
   Session other = must(book_.book.open_session(Level::memory));
   std::jthread later([&] {
@@ -117,61 +140,55 @@ TEST_F(Cluster, WhoWaitsForALeaseLearnsThatItMovedOn) {
 
 // --- what a majority has ---
 
-TEST_F(Cluster, QuorumIsAnsweredWhenAMajorityHasIt) {
-  const auto early = book_.session.pay(payment(1), Level::quorum, milliseconds(20));
-  ASSERT_EQ(code_of(early), Code::outcome_unknown);
-  const Position at{early.error().position};
-  EXPECT_EQ(at, book_.book.position());
+TEST_F(Cluster, AMajoritysMemoryAcknowledgesNoPayment) {
+  const Position at = must(pay(1)).position;
   log::publish_quorum(store(), Position::of(1, at.lsn() - 1));
-  EXPECT_EQ(code_of(book_.book.wait(at, Level::quorum, milliseconds(0))), Code::outcome_unknown);
+  EXPECT_EQ(code_of(wait_for_majority(at)), Code::outcome_unknown);
   log::publish_quorum(store(), at);
-  EXPECT_EQ(code_of(book_.book.wait(at, Level::quorum, milliseconds(0))), kDone);
-  EXPECT_EQ(must(book_.session.pay(payment(1), Level::quorum, milliseconds(0))).position, at);
+  EXPECT_EQ(code_of(wait_for_majority(at)), kDone);
+  EXPECT_EQ(code_of(book_.session.pay(payment(1), Level::durable, milliseconds(0))),
+            Code::outcome_unknown);
   log::publish_quorum(store(), Position::of(1, 1));
   EXPECT_EQ(log::quorum_position(store()), at) << "it only grows";
-  EXPECT_EQ(code_of(book_.book.wait(Position::of(2, at.lsn()), Level::quorum, milliseconds(0))),
-            Code::undone)
+  EXPECT_EQ(code_of(wait_for_majority(Position::of(2, at.lsn()))), Code::undone)
       << "never had that term";
 }
 
 TEST_F(Cluster, ATailThatNoMajorityHasSaysNothingOfALaterLeadersPayment) {
   const Position later = Position::of(2, must(pay(1)).position.lsn());
-  for (const Level level : {Level::memory, Level::quorum, Level::durable})
+  for (const Level level : {Level::memory, Level::durable})
     EXPECT_EQ(code_of(book_.book.wait(later, level, milliseconds(0))), Code::outcome_unknown);
 }
 
 TEST_F(Cluster, WhatAMajorityHasOnDiskItHasInMemory) {
   const Position at = must(pay(1)).position;
   log::publish_durable(store(), at);
-  EXPECT_EQ(code_of(book_.book.wait(at, Level::quorum, milliseconds(0))), kDone);
+  EXPECT_EQ(code_of(wait_for_majority(at)), kDone);
 }
 
-TEST_F(Cluster, WaitersForQuorumAreWokenAndCounted) {
+TEST_F(Cluster, WaitersForDurableAreWokenAndCounted) {
   arena::EventLine& demand = store().own_event(arena::kDemandEvent);
   std::jthread majority([&, ticket = arena::prepare_wait(demand)] {
     EXPECT_EQ(arena::wait(demand, ticket, monotonic_ns() + 20'000'000'000),
               arena::WaitEnd::notified);
     EXPECT_TRUE(await_asleep());
     sleep_us(30'000);  // the duration that is to be counted
-    log::publish_quorum(store(), book_.book.position());
+    log::publish_durable(store(), book_.book.position());
   });
   // A waiter that was not woken would outlast the test's time limit.
-  EXPECT_EQ(code_of(book_.session.pay(payment(1), Level::quorum, std::chrono::hours(1))), kDone);
-  EXPECT_EQ(arena::read_durations(lines().wait).count, 1u);
-  EXPECT_GT(book_.book.status().cluster.wait_max_us, 10'000u);
+  EXPECT_EQ(code_of(book_.session.pay(payment(1), Level::durable, std::chrono::hours(1))), kDone);
+  const arena::Durations waits = arena::read_durations(store().mapping().journal().wait);
+  EXPECT_EQ(waits.count, 1u);
+  EXPECT_GT(waits.quantile_us(1), 10'000u);
 }
 
 TEST_F(Cluster, WhoWaitsForAMajorityAndWhoForTheDiskAreWokenEachByHisOwn) {
   arena::EventLine& quorum = store().own_event(arena::kQuorumEvent);
   arena::EventLine& durable = store().own_event(arena::kDurableEvent);
   const Position first = must(pay(1)).position, second = must(pay(2)).position;
-  const auto waits = [&](Level level) {
-    return std::jthread([this, level, second] {
-      EXPECT_EQ(code_of(book_.book.wait(second, level, std::chrono::seconds(20))), kDone);
-    });
-  };
+  constexpr std::chrono::seconds kPatience{20};
   {
-    const std::jthread waiter = waits(Level::quorum);
+    const std::jthread waiter([&] { EXPECT_EQ(code_of(wait_for_majority(second, kPatience)), kDone); });
     ASSERT_TRUE(await([&] { return arena::is_awaited(quorum); }));
     EXPECT_FALSE(arena::is_awaited(durable));
     const uint64_t before = quorum.sequence.load_relaxed();
@@ -179,7 +196,7 @@ TEST_F(Cluster, WhoWaitsForAMajorityAndWhoForTheDiskAreWokenEachByHisOwn) {
     EXPECT_EQ(quorum.sequence.load_relaxed(), before);
     log::publish_quorum(store(), second);
   }
-  const std::jthread waiter = waits(Level::durable);
+  const std::jthread waiter([&] { EXPECT_EQ(code_of(book_.book.wait(second, Level::durable, kPatience)), kDone); });
   ASSERT_TRUE(await([&] { return arena::is_awaited(durable); }));
   EXPECT_FALSE(arena::is_awaited(quorum));
   const uint64_t before = durable.sequence.load_relaxed();
@@ -193,15 +210,16 @@ TEST_F(Cluster, AFollowerWaitsByPositionToo) {
   FollowerBook other(below_.mapping());
   ReplicaArena replica = other.open();
   announce_following(replica.store(), 1);
+  replica.store().control().journal.lo.initialise(7);
   Book book = other.attach();
   const Position at = book_.book.position();
-  EXPECT_EQ(code_of(book.wait(at, Level::quorum, milliseconds(5))), Code::outcome_unknown);
+  EXPECT_EQ(code_of(book.wait(at, Level::durable, milliseconds(5))), Code::outcome_unknown);
   std::jthread applier([&] {
     EXPECT_TRUE(await_asleep());
     must(replica->apply(must(below_->take(1, 1 << 20))));
-    log::publish_quorum(replica.store(), at);
+    log::publish_durable(replica.store(), at);
   });
-  EXPECT_EQ(code_of(book.wait(at, Level::quorum, std::chrono::seconds(20))), kDone);
+  EXPECT_EQ(code_of(book.wait(at, Level::durable, std::chrono::seconds(20))), kDone);
   EXPECT_EQ(code_of(book.wait(at, Level::memory, milliseconds(0))), kDone);
 }
 
@@ -222,10 +240,8 @@ TEST_F(Cluster, NoHandleIsGivenOutBeforeAMajorityHasTheOpening) {
 }
 
 TEST_F(Cluster, NorByFindingIt) {
-  {
-    const WillingMajority majority(store());
-    must(book_.session.open_account(account_id("new"), {.ledger = "EUR", .limits = kNoLimits}, {Level::quorum}));
-  }
+  must(book_.session.open_account(account_id("new"), {.ledger = "EUR", .limits = kNoLimits}, {Level::memory}));
+  log::publish_quorum(store(), book_.book.position());
   const int64_t began = monotonic_ns();
   std::jthread majority([&] {
     sleep_us(60'000);
@@ -239,10 +255,8 @@ TEST_F(Cluster, ALedgerThatNoMajorityHasIsNotListed) {
   log::publish_durable(store(), book_.book.position());
   const size_t listed = book_.book.ledgers().size();
   ASSERT_EQ(listed, 2u);
-  {
-    const WillingMajority majority(store());
-    must(book_.session.open_ledger("GBP", 2, {Level::quorum}));
-  }
+  must(book_.session.open_ledger("GBP", 2, {Level::memory}));
+  log::publish_quorum(store(), book_.book.position());
   const auto before = book_.book.ledgers();
   ASSERT_EQ(before.size(), listed);
   for (const LedgerInfo& ledger : before) EXPECT_NE(ledger.name, "GBP");
@@ -278,8 +292,6 @@ TEST(WithoutCluster, LeadingIsConfirmedAtOnce) {
   SmallBook book;
   EXPECT_EQ(must(book.book.confirm_leading(milliseconds(0))), book.book.position());
   EXPECT_FALSE(book.book.status().cluster.clustered);
-  EXPECT_EQ(code_of(book.book.wait(book.book.position(), Level::quorum, milliseconds(0))),
-            Code::level_unavailable);
 }
 
 TEST_F(Cluster, StatusTellsOfNodesAndPositions) {
@@ -310,23 +322,12 @@ TEST_F(Cluster, StatusTellsOfNodesAndPositions) {
 class Moving : public Cluster {
  protected:
   Moving() {
+    keep_calls_local();
     must(pay(1));
     kept_ = book_.book.position();
-    log::publish_quorum(store(), kept_);
+    log::publish_durable(store(), kept_);
+    committed_ = must(below_->take(1, 1 << 20));
     undone_ = must(pay(2)).position;
-    committed_ = must(below_->take(1, 1 << 20, journal::BodyForm::plain));
-    committed_.count = static_cast<uint32_t>(kept_.lsn());
-    cut(committed_);
-  }
-  // To its `count`.
-  static void cut(raft::LogEntry& entry) {
-    size_t bytes = 0;
-    for (uint32_t i = 0; i < entry.count; ++i) {
-      uint64_t head;
-      std::memcpy(&head, entry.body.data() + bytes + 8, 8);
-      bytes += log::encoded_words(head) * 8;
-    }
-    entry.body.resize(bytes);
   }
   // Seals, and builds the successor as a daemon does.
   void move(const std::function<void()>& meanwhile = [] {}) {
@@ -344,7 +345,7 @@ class Moving : public Cluster {
     must(leader->apply(committed_));
     must(leader->promote(3));
     must((*next_)->apply(must(leader->take(kept_.lsn() + 1, 1 << 20))));
-    log::publish_quorum(next_->store(), Position::of(3, kept_.lsn() + 1));
+    log::publish_durable(next_->store(), Position::of(3, kept_.lsn() + 1));
   }
 
   Position kept_, undone_;
@@ -397,7 +398,7 @@ TEST_F(Moving, WaitersAreAnsweredFromTheNewFile) {
   // Published before it retired; undone; of the old term and never heard of again.
   const auto wait = [&](size_t i, Position position, milliseconds timeout) {
     waiters.emplace_back([this, &codes, i, position, timeout] {
-      codes[i] = code_of(book_.book.wait(position, Level::quorum, timeout));
+      codes[i] = code_of(book_.book.wait(position, Level::durable, timeout));
     });
   };
   wait(0, kept_, std::chrono::seconds(20));
@@ -417,7 +418,7 @@ TEST_F(Moving, APaymentThatWaitsIsToldThatItWasUndone) {
   Result<Receipt> answer = Code::backpressure;
   std::jthread payer([&] {
     Session session = must(book_.book.open_session(Level::memory));
-    answer = session.pay(payment(8), Level::quorum, std::chrono::seconds(20));
+    answer = session.pay(payment(8), Level::durable, std::chrono::seconds(20));
   });
   await([&] { return book_.book.position().lsn() > undone_.lsn(); });
   move();
@@ -429,13 +430,13 @@ TEST_F(Moving, APaymentThatWaitsIsToldThatItWasUndone) {
 
 TEST_F(Moving, UntilTheOtherLeaderWroteThereNothingIsKnown) {
   move();
-  EXPECT_EQ(code_of(book_.book.wait(undone_, Level::quorum, milliseconds(20))),
+  EXPECT_EQ(code_of(book_.book.wait(undone_, Level::durable, milliseconds(20))),
             Code::outcome_unknown);
   EXPECT_EQ(code_of(book_.book.wait(kept_, Level::memory, milliseconds(0))), kDone);
 }
 
 TEST_F(Moving, ReadersOfTheLogAreTold) {
-  LogReader reader = must(book_.book.read_log({}, Level::quorum));
+  LogReader reader = must(book_.book.read_log({}, Level::durable));
   LogReader all = must(book_.book.read_log({}, Level::memory));
   LogFollower follower = must(book_.book.follow("auditor", FullPolicy::refuse_payments));
   move();
@@ -448,7 +449,7 @@ TEST_F(Moving, ReadersOfTheLogAreTold) {
   EXPECT_EQ(end_of(reader), Code::book_moved);
   EXPECT_EQ(end_of(all), Code::book_moved);
   EXPECT_EQ(end_of(follower), Code::book_moved);
-  LogReader anew = must(book_.book.read_log(kept_));
+  LogReader anew = must(book_.book.read_log(kept_, Level::memory));
   EXPECT_EQ(must(anew.next())->position, kept_);
 }
 

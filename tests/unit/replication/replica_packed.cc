@@ -10,7 +10,6 @@ namespace casbook::replicate::replica_packed_test {
 namespace {
 
 using namespace test_support;
-using journal::BodyForm;
 
 class ReplicaPacked : public testing::Test {
  protected:
@@ -43,8 +42,7 @@ class ReplicaPacked : public testing::Test {
 };
 
 TEST_F(ReplicaPacked, TakesTheShortPathWhereTheLeaderDid) {
-  for (const LogEntry& entry : leader_.entries(3000, BodyForm::packed))
-    must(follower_->apply(entry));
+  for (const LogEntry& entry : leader_.entries(3000)) must(follower_->apply(entry));
   EXPECT_EQ(difference(leader_.store(), follower_.store()), "");
   EXPECT_EQ(count_short_payments(follower_.store()), count_short_payments(leader_.store()));
   EXPECT_GT(count_short_payments(follower_.store()), 600);
@@ -52,12 +50,15 @@ TEST_F(ReplicaPacked, TakesTheShortPathWhereTheLeaderDid) {
 
 TEST_F(ReplicaPacked, TakesBothFormsInOneLog) {
   for (int i = 0; follower_->next_lsn() < log::log_end(leader_.store()); ++i) {
-    const BodyForm form = i % 2 ? BodyForm::packed : BodyForm::plain;
+    const auto take = [&](uint64_t lsn, uint64_t bytes_max) {
+      return i % 2 ? must(leader_.replica->take(lsn, bytes_max))
+                   : take_plain(leader_.store(), lsn, bytes_max);
+    };
     // From one record earlier, which is then compared across the forms.
     const uint64_t from = std::max<uint64_t>(follower_->next_lsn(), 2) - 1;
-    must(follower_->apply(must(leader_.replica->take(from, 2000, form))));
+    must(follower_->apply(take(from, 2000)));
     if (follower_->next_lsn() < log::log_end(leader_.store()))
-      must(follower_->apply(must(leader_.replica->take(follower_->next_lsn(), 1, form))));
+      must(follower_->apply(take(follower_->next_lsn(), 1)));
   }
   EXPECT_EQ(difference(leader_.store(), follower_.store()), "");
 }
@@ -65,7 +66,7 @@ TEST_F(ReplicaPacked, TakesBothFormsInOneLog) {
 TEST_F(ReplicaPacked, ReportsEachDivergentWordAndChangesNothing) {
   const commit::Store& store = follower_.store();
   std::set<size_t> word_counts;
-  for (const LogEntry& entry : leader_.entries(1, BodyForm::packed)) {
+  for (const LogEntry& entry : leader_.entries(1)) {
     commit::PaymentImage payment;
     if (log::fetch_payment_words(leader_.store(), entry.first_lsn, payment)) {
       const std::vector<base::AtomicU64*> compared = list_compared_words(payment);

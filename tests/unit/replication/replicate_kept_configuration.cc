@@ -78,7 +78,7 @@ class PlainBook final : public HostedBook {
   uint64_t asked = 0, confirmed = 0;
   void seal(uint64_t) override {}
   void resume_following() override {}
-  Result<bool> take(uint64_t from_lsn, uint64_t, journal::BodyForm, LogEntry& entry) override {
+  Result<bool> take(uint64_t from_lsn, uint64_t, LogEntry& entry) override {
     if (from_lsn >= end) return false;
     entry.first_lsn = from_lsn, entry.count = 1, entry.term = term;
     entry.body.resize(bytes);

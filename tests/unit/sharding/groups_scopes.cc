@@ -138,8 +138,8 @@ TEST(ShardedBook, RefusesTheIdOfAnotherSlotUnlessThePayerHasLeft) {
 std::vector<uint64_t> pack_and_read(const commit::Store& store, const commit::PaymentImage& payment,
                                     uint64_t lsn) {
   std::vector<std::byte> room(journal::room_after(0)), copy_room = room;
-  journal::BodyWriter writer(journal::BodyForm::packed, store.paid_cells(), room);
-  journal::BodyWriter copy(journal::BodyForm::packed, store.paid_cells(), copy_room);
+  journal::BodyWriter writer(store.paid_cells(), room);
+  journal::BodyWriter copy(store.paid_cells(), copy_room);
   journal::BodyRecord record;
   if (!writer.add(payment, lsn, room.size()) ||
       !journal::BodyReader({room.data(), writer.finish()}).next(record) ||

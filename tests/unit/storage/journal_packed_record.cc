@@ -79,12 +79,8 @@ TEST(PackedRecord, OfHoldsCapturesRefundsAndRefusalsTakesLessThanHalf) {
   EXPECT_EQ(
       code_of(book.session.pay(Payment(book.fresh_id()).debit(shop, 1).credit(book.world, 1))),
       Code::insufficient_available);
-  const auto count_bytes = [&](BodyForm form) {
-    return must(replica->take(first_lsn, 1 << 20, form)).body.size();
-  };
-  EXPECT_LT(2 * count_bytes(BodyForm::packed), count_bytes(BodyForm::plain));
-  EXPECT_GT(count_bytes(BodyForm::packed_payments), count_bytes(BodyForm::plain))
-      << "release 0.3 needs these records as they are";
+  EXPECT_LT(2 * must(replica->take(first_lsn, 1 << 20)).body.size(),
+            test_support::take_plain(replica.store(), first_lsn, 1 << 20).body.size());
 }
 
 }  // namespace

@@ -39,15 +39,16 @@ class RecordBody : public testing::Test {
   const EncodedRecords ring_ = records_of(leader_.store(), 1, log::log_end(leader_.store()));
 };
 
-TEST_F(RecordBody, AllFormsGiveTheRecordsOfTheRingByteForByte) {
-  for (const BodyForm form : {BodyForm::plain, BodyForm::packed_payments, BodyForm::packed})
-    for (const uint64_t bytes_max : {uint64_t{1}, uint64_t{999}, uint64_t{1} << 20})
-      EXPECT_EQ(read(leader_.entries(bytes_max, form)), ring_) << bytes_max;
+TEST_F(RecordBody, BothFormsGiveTheRecordsOfTheRingByteForByte) {
+  for (const uint64_t bytes_max : {uint64_t{1}, uint64_t{999}, uint64_t{1} << 20}) {
+    EXPECT_EQ(read(leader_.entries(bytes_max)), ring_) << bytes_max;
+    EXPECT_EQ(read(leader_.plain_entries(bytes_max)), ring_) << bytes_max;
+  }
 }
 
 TEST_F(RecordBody, SkippingRecordsChangesNoLaterOne) {
   for (const uint64_t bytes_max : {uint64_t{999}, uint64_t{1} << 20}) {
-    for (const raft::LogEntry& entry : leader_.entries(bytes_max, BodyForm::packed)) {
+    for (const raft::LogEntry& entry : leader_.entries(bytes_max)) {
       BodyReader body(entry.body);
       log::EncodedRecord scratch;
       BodyRecord record;
@@ -68,7 +69,7 @@ TEST_F(RecordBody, TheSampleUsesEveryGroupOfNumbers) {
   std::set<uint32_t> extension_slots;
   int evicting_a_rest = 0;
   int with_id_text = 0;
-  for (const raft::LogEntry& entry : leader_.entries(1 << 20, BodyForm::packed)) {
+  for (const raft::LogEntry& entry : leader_.entries(1 << 20)) {
     BodyReader body(entry.body);
     for (BodyRecord record; body.next(record);) {
       if (!record.is_packed()) continue;
@@ -94,13 +95,13 @@ TEST_F(RecordBody, CopiesIntoBodiesOfOtherSizesGiveTheSameRecords) {
   for (const auto& [from_bytes, to_bytes] : {std::pair(1, 3000), {999, 5000}, {1 << 20, 1500}}) {
     std::vector<raft::LogEntry> copies;
     std::optional<BodyWriter> copy;
-    for (const raft::LogEntry& entry : leader_.entries(from_bytes, BodyForm::packed)) {
+    for (const raft::LogEntry& entry : leader_.entries(from_bytes)) {
       BodyReader body(entry.body);
       for (BodyRecord record; body.next(record);) {
         if (copy && copy->copy(record, to_bytes)) continue;
         if (copy) copies.back().body.resize(copy->finish());
         copies.emplace_back().body.resize(room_after(to_bytes));
-        copy.emplace(BodyForm::packed, leader_.store().paid_cells(), copies.back().body);
+        copy.emplace(leader_.store().paid_cells(), copies.back().body);
         ASSERT_TRUE(copy->copy(record, to_bytes));
       }
     }
@@ -110,12 +111,11 @@ TEST_F(RecordBody, CopiesIntoBodiesOfOtherSizesGiveTheSameRecords) {
 }
 
 TEST_F(RecordBody, PackingSavesMoreThanHalf) {
-  EXPECT_LT(2 * count_bytes(leader_.entries(1 << 20, BodyForm::packed)),
-            count_bytes(leader_.entries(1 << 20, BodyForm::plain)));
+  EXPECT_LT(2 * count_bytes(leader_.entries(1 << 20)), count_bytes(leader_.plain_entries(1 << 20)));
 }
 
 TEST_F(RecordBody, AnyChangedOrMissingByteIsRefusedBeforeTheFirstRecord) {
-  const std::vector<std::byte> whole = leader_.entries(2000, BodyForm::packed).at(5).body;
+  const std::vector<std::byte> whole = leader_.entries(2000).at(5).body;
   BodyRecord record;
   for (size_t at = 0; at < whole.size(); ++at) {
     std::vector<std::byte> changed = whole;
@@ -129,7 +129,7 @@ TEST_F(RecordBody, AWriterNeverExceedsItsRoom) {
   const commit::PaidCells& paid = leader_.store().paid_cells();
   for (size_t bytes = 0; bytes < 1200; bytes += 7) {
     std::vector<std::byte> memory(bytes + 64, std::byte{0xee});
-    BodyWriter body(BodyForm::packed, paid, std::span(memory).first(bytes));
+    BodyWriter body(paid, std::span(memory).first(bytes));
     for (size_t i = 100; i < ring_.size(); ++i) {
       commit::PaymentImage words;
       const bool is_payment = i % 3 != 0 && log::find_payment_words(paid, ring_[i], words);

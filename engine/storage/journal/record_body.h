@@ -32,6 +32,7 @@ bool is_packed(std::span<const std::byte> body);
 // Returns the size of a body that certainly has room for one more record after `bytes`.
 size_t room_after(size_t bytes);
 
+// Writes the packed form.
 class BodyWriter {
  public:
   // `paid` is the layout of the book whose records these are. Precondition: `room` is aligned to 8.
@@ -44,9 +45,8 @@ class BodyWriter {
   // Precondition: commit::has_places() holds for the payment.
   bool add(const commit::PaymentImage& payment, uint64_t lsn, size_t bytes_max = SIZE_MAX);
   // Adds only bytes that have been decoded, which mostly are a copy of the record's item.
-  // Precondition: back to back. Only stored journals have this form
-  the record has an item from a body with this layout.bool copy(const BodyRecord& record,
-                                                                size_t bytes_max);
+  // Precondition: the record has an item from a body with this layout.
+  bool copy(const BodyRecord& record, size_t bytes_max);
 
   uint32_t count() const { return count_; }
   Position first() const { return first_; }

@@ -223,11 +223,11 @@ class WholeLosses(RestoreCase):
 
 
 class TinyHost(Host):
-    arena_limits = {**Host.arena_limits, "accounts": 4}
+    arena_limits = {**Host.arena_limits, "accounts": 4, "memory_max": "1MiB"}
 
 
 class FewHoldsHost(Host):
-    arena_limits = {**Host.arena_limits, "holds": 1000}
+    arena_limits = {**Host.arena_limits, "holds": 1000, "memory_max": "1MiB"}
 
 
 class FullHoldTable(ClusterCase):

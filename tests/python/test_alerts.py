@@ -78,7 +78,9 @@ class SingleHost(AlertScene):
         recording.expect_alert("CasbookSubscriberLagging", follower="auditor")
 
     def test_a_full_table(self):
-        host = self.served_host()
+        host = Host(self)
+        host.configure_table("arena", memory_max="1MiB")
+        open_accounts(host.start())
         recording = self.record_sound(host)
         host.run("ledger open till USD --scale 2")
         recording.record(6)
@@ -119,6 +121,16 @@ class SingleHost(AlertScene):
         recording.record(6, when=lambda: recording.read('casbook_trouble{name="certificate_expiring"'))
         recording.expect_alert("CasbookCertificateExpiring", gateway=gateway.endpoint)
         recording.expect_nothing('ALERTS{name="certificate_expiring"}')
+
+    def test_a_disk_that_fills(self):
+        host = self.served_host()
+        recording = self.record_sound(host)
+        self.assertEqual(recording.read("casbook_disk_full_seconds"), 365 * 86400)
+        # A forecast needs a day of history, so this lowers the daemon's own series.
+        page = {series: str(29 * 86400) if series.startswith("casbook_disk_full_seconds") else value
+                for series, value in recording.pages[host.address].items()}
+        recording.add_minutes({host.address: page}, 16)
+        recording.expect_alert("CasbookDiskFilling", book="till")
 
     def test_a_full_disk(self):
         if self.ran_in_namespaces():
@@ -194,14 +206,6 @@ class Cluster(AlertScene):
         recording.expect_alert("CasbookNoLeader", cluster_id="west")
         recording.expect_nothing('ALERTS{alertname="CasbookNoLeader",cluster_id!="west"}')
 
-        # During an upgrade, the leader of the sound cluster may be of a release that does not name its cluster.
-        leader, = (host for host in east if recording.read("casbook_cluster_leads", host))
-        recording.drop("casbook_group_info", leader)
-        recording.expect_nothing('ALERTS{alertname="CasbookNoLeader",cluster_id="east"}')
-        # If no host names its cluster, the alert still fires for a book without any leader.
-        recording.drop("casbook_group_info", *west)
-        recording.drop("casbook_cluster_leads", *east)
-        recording.expect_alert("CasbookNoLeader", book="till", cluster_id="")
 
     def test_one_of_two_groups_with_the_same_cluster_id_loses_its_majority(self):
         need("etcd")
@@ -265,7 +269,7 @@ class Cluster(AlertScene):
         recording.expect_alert("CasbookSlowDisk", instance=slow.address)
 
     def test_a_bit_that_flips_in_the_memory_of_the_leader(self):
-        group = self.served_group()
+        group = self.served_group(cluster_keys="rebuild_diverged = false")
         group.run(LARGE_PAYMENT)
         recording = self.record_sound(*group)
         pay_from_flipped_balance(group)
@@ -273,7 +277,7 @@ class Cluster(AlertScene):
         recording.expect_alert("CasbookDiverged", book="till")
 
     def test_a_flipped_bit_that_is_repaired_between_two_scrapes(self):
-        group = self.served_group(cluster_keys="rebuild_diverged = true")
+        group = self.served_group()
         group.run(LARGE_PAYMENT)
         recording = self.record_sound(*group)
         victim = group.follower()

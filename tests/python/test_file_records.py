@@ -271,7 +271,7 @@ class Tables(Served):
     def test_no_row_overtakes_its_funding(self):
         self.limit_firm(0)
         gateway = self.host.start_gateway("--listen", "127.0.0.1:0")
-        for name, book, options in ("a", "till", ""), ("b", "till", "--processes 8"), ("c", f"redis://{gateway.endpoint}", ""):
+        for name, book, options in ("a", "till", ""), ("b", "till", ""), ("c", f"redis://{gateway.endpoint}", ""):
             self.file.write_text(HEADER + ",reference\n" + "".join(
                 f"{name}-in{n},bank,firm,1,EUR,{name}\n{name}-out{n},firm,bob,1,EUR,{name}\n" for n in range(1500)))
             self.assertEqual(self.host.ask(f"apply {book} {self.file} --wait 60s {options}")[0]["executed"], 3000)

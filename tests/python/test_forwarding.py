@@ -94,7 +94,7 @@ class Calls(AnyHostScene):
         file = self.folder / "rows.csv"
         file.write_text("\n".join(["payment_id,debit_account,credit_account,amount,ledger", *rows,
                                    "over,carol,bob,5,EUR\n"]))
-        summary = second.ask(f"apply till {file} --processes 1 --timeout 30s", 1)[0]
+        summary = second.ask(f"apply till {file} --timeout 30s", 1)[0]
         self.assertEqual((summary["executed"], summary["reasons"]), (3000, {"insufficient_available": 1}))
         self.assertEqual(first.ask(f"apply till {file} --timeout 30s", 1)[0]["replayed"], 3000)
         self.expect_balance_everywhere("bob", "3000.00")

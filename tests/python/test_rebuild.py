@@ -1,4 +1,4 @@
-"""With cluster.rebuild_diverged, a host replaces its diverged book by itself, but only if the fault is its own."""
+"""A host replaces its diverged book by itself, but only if the fault is its own."""
 import itertools
 import os
 import shutil
@@ -20,7 +20,7 @@ def list_evidence(host):
 
 class RebuildScene(Scene):
     def serve(self, keys=""):
-        self.group = self.served_group(cluster_keys="rebuild_diverged = true\n" + keys)
+        self.group = self.served_group(cluster_keys=keys)
         self.group.run(LARGE_PAYMENT)
         return self.group
 

@@ -159,7 +159,7 @@ class RepeatedIds(Scene):
         host = self.serve()
         path = self.folder / "rows.csv"
         path.write_text(HEADER + "in,bank,alice,5,EUR\nout,alice,bob,5,EUR\n")
-        host.run(f"apply till {path} --processes 1")
+        host.run(f"apply till {path}")
         pay_until_forgotten(host, "out")
         path.write_text(HEADER + "out,alice,bob,5,EUR\n")
         until(lambda: "insufficient_available" in host.run(f"apply till {path} --paid-before pay", 1).stderr)

@@ -79,7 +79,7 @@ class Runbook(RunbookScene):
             for host in group:
                 until(lambda: host.ask("balance till alice", None)[0].get("available") == amount, host.daemon.said)
 
-        group, backup = self.served_group(), self.folder / "backup"
+        group, backup = self.served_group(cluster_keys="rebuild_diverged = false"), self.folder / "backup"
         group.run(LARGE_PAYMENT)
         flip_bit(odd := group.follower(), "balance till alice")
         odd.daemon.await_words("A diverged book")

@@ -128,13 +128,10 @@ class TableGrowth(Scene):
             self.assertTrue(all(lease.held for lease in leases))
         self.assertEqual(status(host)["holds_open"], 749)
 
-    def test_without_the_key_nothing_grows(self) -> None:
+    def test_a_stored_zero_loads_as_the_default(self) -> None:
         host = self.growing_host(0)
-        with host.open_client() as client, self.assertRaises(Error) as refused:
-            for number in range(14):
-                client.open_account(f"a{number}", "EUR")
-        self.assertEqual((refused.exception.code, status(host)["accounts_max"]), ("book_full", 16))
-        self.assertEqual(host.daemon.count("table_"), 0)
+        open_many(host, 20)
+        self.assertGreater(status(host)["accounts_max"], 16)
 
     def test_growth_stops_at_the_memory_limit_and_reports_it_once(self) -> None:
         host = self.growing_host()

@@ -77,7 +77,8 @@ static_assert(offsetof(HistoryRequest, position) == 48 && sizeof(HistoryRequest)
 static_assert(std::has_unique_object_representations_v<HistoryRequest>);
 
 struct HistoryReplyHead {
-  uint64_t code = 0;
+  uint32_t code = 0;
+  uint32_t reason = 0;  // a base::Reason
   uint64_t body_bytes = 0;
   Position next{};  // as in StatementPage
   Position end{};   // the last record that the daemon considered

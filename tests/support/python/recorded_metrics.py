@@ -59,12 +59,6 @@ class Recording:
                   for instance, page in pages.items() for series, value in page.items()}
         self.minutes += [values] * minutes
 
-    def drop(self, metric: str, *hosts: Host) -> None:
-        """Removes a metric from all that was recorded of these hosts."""
-        starts = tuple(f'{metric}{{job="casbook",instance="{host.address}",' for host in hosts)
-        self.minutes = [{series: value for series, value in minute.items() if not series.startswith(starts)}
-                        for minute in self.minutes]
-
     def expect_alert(self, alert: str, **labels: str) -> None:
         """Expects that the alert with these labels was not even pending in the first minute, and fires in the last."""
         assert alert in RULES, alert

@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 
 #include "protocol/group_server.h"
-#include "service/message_lock.h"
+#include "book/file_block.h"
 #include "support/group_books.h"
 #include "unit/support/aging.h"
 
@@ -225,7 +225,7 @@ TEST_F(SlotMove, OnlyTheTargetGrantsLeasesOfAMovedSlot) {
   EXPECT_THAT(books[1].book.leases(), testing::IsEmpty());
   must(session().try_acquire("{a}job"));
   for (const uint32_t group : {1, 2})
-    must(books[group].session.try_acquire(service::kMessageLease));
+    must(books[group].session.try_acquire(book::kMessageLease));
 }
 
 TEST_F(SlotMove, MovesHoldChangesMadeBeforeAndDuringTheCopy) {

@@ -79,8 +79,7 @@ static_assert(std::size(kFileDataWords) * sizeof(uint64_t) == kFileBlockBytes &&
 // Without a journal the blocks could never leave the table, and would crowd out holds.
 Result<void> expect_file_records(const commit::Store& store) {
   if (log::is_journaled(store)) return {};
-  return base::error_of(Code::format_older,
-                        "a book records payment files only if it has a journal");
+  return base::error_for(base::Reason::no_file_record, "a book without a journal");
 }
 
 std::string bytes_of_block(const HoldCell& cell) {

@@ -15,7 +15,7 @@
 namespace casbook::book {
 
 // Returns the blocks from `first` on, and stops before the first one that does not exist.
-// Errors: format_older if this book cannot keep such blocks; spill_unreadable().
+// Errors: Reason::no_file_record if this book cannot keep such blocks; spill_unreadable().
 Result<std::vector<FileBlock>> read_file_blocks(const commit::Store& store, const Tables& tables,
                                                 FileBlockKey first, size_t count_max);
 

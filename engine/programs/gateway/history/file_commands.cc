@@ -1,11 +1,10 @@
-// CASBOOK.FILEREAD, .FILEWRITE, .FILETAGS and .APPLYING: how the command keeps the record of files.
+// CASBOOK.FILEREAD, .FILEWRITE and .FILETAGS: how the command keeps the record of files.
 #include "api/session_impl.h"
 #include "book/file_block.h"
 #include "book/pay/file_blocks.h"
 #include "gateway/cluster/forwarding.h"
 #include "gateway/commands/query.h"
 #include "service/history/known_ids.h"
-#include "service/message_lock.h"
 
 namespace casbook::gateway {
 
@@ -42,8 +41,8 @@ Result<void> run_file_read(Call& call) {
 }
 
 Result<void> expect_keeper_of_files(const User& user) {
-  if (!user.has_over_lease(Right::lease, service::kMessageLease))
-    return user.lacks(Right::lease, service::kMessageLease);
+  if (!user.has_over_lease(Right::lease, book::kMessageLease))
+    return user.lacks(Right::lease, book::kMessageLease);
   return user.has(Right::pay) ? expect_unrestricted_read(user) : user.lacks(Right::pay);
 }
 
@@ -91,35 +90,6 @@ Result<void> run_file_write(Call& call) {
   return allowed ? write_blocks(call, *first, call.words[3]) : allowed;
 }
 
-Result<void> run_applying(Call& call) {
-  Query query{call};
-  const auto allowed = expect_unrestricted_read(call.user());
-  const Option<Query> recorded{"recorded", 0, [](Query& into, Words) {
-                                 into.is_recorded = true;
-                                 return Result<void>();
-                               }};
-  if (auto begun = begin_reading_here(query, 1, level_options_and(recorded), allowed); !begun)
-    return begun;
-  // A command of release 0.3 is about to pay a file, which later runs can find only by a scan.
-  if (!query.is_recorded && expect_keeper_of_files(call.user())) {
-    const api::Core& core = call.file->core();
-    const auto scanned =
-        book::read_file_blocks(core.store, core.tables, {book::kOlderFilesSeries}, 1);
-    if (!scanned && scanned.error().code != Code::format_older) return scanned.error();
-    if (scanned && !scanned->empty())
-      return write_blocks(call, {book::kUnrecordedSeries, service::kAnyFile},
-                          std::string(book::kFileBlockBytes, '\0'));
-  }
-  // There, every run takes the lease, and may hold the file's lock while it waits for that.
-  if (call.file->is_replicated()) return answered(call.reply.integer(0));
-  const auto is_locked =
-      call.offload(call.service.ring_jobs, std::to_string(call.service.file_number),
-                   [book = call.file->share_book()] {
-                     return service::is_any_message_locked(book->status().path);
-                   });
-  return is_locked ? answered(call.reply.integer(*is_locked)) : is_locked.error();
-}
-
 Result<void> run_file_tags(Call& call) {
   Query query{call};
   const auto allowed = expect_unrestricted_read(call.user());
@@ -138,7 +108,6 @@ constexpr Command kFileCommands[] = {
     {"casbook.fileread", -4, run_file_read},
     {"casbook.filewrite", -4, run_file_write, kWrites},
     {"casbook.filetags", -1, run_file_tags},
-    {"casbook.applying", -1, run_applying},
 };
 
 }  // namespace

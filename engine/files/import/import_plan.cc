@@ -2,7 +2,7 @@
 #include "files/import/account_import.h"
 
 #include "base/error.h"
-#include "base/older_ids.h"
+#include "base/id_spelling.h"
 #include "base/quote.h"
 #include "files/formats/table_reader.h"
 #include "files/plan/repeated_ids.h"

@@ -5,7 +5,7 @@
 #include <format>
 
 #include "base/error.h"
-#include "base/older_ids.h"
+#include "base/id_spelling.h"
 #include "base/quote.h"
 
 namespace casbook::files {

@@ -4,7 +4,7 @@
 #include "api/book_impl.h"
 #include "api/forward/call_runner.h"
 #include "api/forward/calls.h"
-#include "base/older_ids.h"
+#include "base/id_spelling.h"
 #include "support/cluster_book.h"
 #include "support/lease_book.h"
 #include "support/sample_calls.h"

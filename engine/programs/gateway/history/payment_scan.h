@@ -9,7 +9,7 @@
 #include <casbook/payment.h>
 
 #include "api/subscription_pages.h"
-#include "base/older_ids.h"
+#include "base/id_spelling.h"
 #include "gateway/protocol/users.h"
 #include "service/history/account_history.h"
 

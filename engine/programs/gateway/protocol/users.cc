@@ -4,8 +4,8 @@
 
 #include <casbook/payment.h>
 
+#include "base/id_spelling.h"
 #include "base/limits.h"
-#include "base/older_ids.h"
 #include "gateway/protocol/request_reader.h"
 
 namespace casbook::gateway {

@@ -102,9 +102,8 @@ class CASBOOK_EXPORT ExternalId {
 
 // How far an answer is safe. A level that the book cannot give is refused, never downgraded.
 enum class Level : uint8_t {
-  memory,   // in this arena: lost with the host, and in a cluster also with the leader's daemon
-  quorum,   // in a majority's memory
-  durable,  // synced on disk; in a cluster, on the disks of a majority
+  memory = 0,   // in this arena: lost with the host, and in a cluster also with the leader's daemon
+  durable = 2,  // synced on disk; in a cluster, on the disks of a majority
 };
 
 // parse() takes and refuses what ExternalId::parse does, but an account's id has at most 64 bytes.

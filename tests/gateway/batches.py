@@ -133,11 +133,14 @@ class KilledLeader(GroupCase):
         requests = [batch(*(f"{turn}-{n} bank alice 1" for n in range(100))) for turn in range(12)]
         reported = self.ask_leader(requests[0])
         leader = self.leader()
-        until(lambda: str(ask_once(self.hosts.follower(), requests[0])).startswith("MOVED 11529 "))
-        wire = leader.gateway.connect().send_bytes(b"".join(map(encode, requests[1:8])))
+        until(lambda: outcomes(reply) == ["replayed"] * 100
+              if isinstance(reply := ask_once(self.hosts.follower(), requests[0]), list) else False)
+        wire = leader.gateway.connect()
+        wire("CLUSTER SLOTS")  # The requests of other clients would wait for the daemon's return.
+        wire.send_bytes(b"".join(map(encode, requests[1:8])))
         leader.daemon.pause()
         wire.send_bytes(b"".join(map(encode, requests[8:])))
-        until(lambda: leader.ask_one("balance b alice").get("available") == "1200.00")
+        until(lambda: leader.ask_one("balance b alice --memory").get("available") == "1200.00")
         leader.daemon.end(signal.SIGKILL)
         first = [reported, *(wire.read() for _ in requests[1:])]
         self.assertIsInstance(first[-1], Refusal)

@@ -137,6 +137,8 @@ class Redirects(Scene):
 
         def followers_redirect():
             leader = cluster.leader()
+            for wire in wires.values():
+                wire("CLUSTER SLOTS")  # Other clients are served by forwarding.
             replies = {wires[host]("GET foo") for host in cluster if host is not leader}
             return replies == {f"MOVED 12182 pay-{leader.node}.example:7379"}
 

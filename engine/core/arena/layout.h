@@ -139,11 +139,10 @@ static_assert(offsetof(ControlLines, block_cursor) == 256);
 static_assert(offsetof(ControlLines, takeovers) == 320);
 static_assert(offsetof(ControlLines, quarantine) == 384);
 
-// What a cluster's daemon says about calls and reads on a host that does not lead. All are 0 under
-// a daemon of an earlier release. Writer: the daemon.
+// What a cluster's daemon says about calls and reads on a host that does not lead.
+// Writer: the daemon.
 struct ForwardingLines {
-  alignas(64) base::AtomicU64 is_on;  // 1: it forwards calls, see api/forward/README.md
-  base::AtomicU64 is_leader_older;    // 1: the leader's release does not take them
+  alignas(64) uint64_t reserved[2];
   // These two serve callers while the book is being rebuilt. A value stays true for ever.
   base::AtomicU64 committed;   // a position that is durable in the cluster, and may not be here yet
   base::AtomicU64 undone_lsn;  // this file's records from this LSN on are undone
@@ -249,7 +248,7 @@ struct ReplicationLines {
   base::AtomicU64 unicast_fallback;     // 1: multicast is silent, data goes to each node by itself
   base::AtomicU64 dropped_newer;        // of a version that this daemon does not know
   base::AtomicU64 datagram_bytes;       // as large as the paths to all nodes let pass
-  DurationLine wait;                    // of callers for `quorum`; writer: callers
+  DurationLine reserved;
   base::AtomicU64 digests;              // of the leader, that this book was compared with or made
   base::AtomicU64 digest_position;      // of the last of these that was equal, or was made
   base::AtomicU64 member_roles;         // MemberRole of nodes[i]: bits 4i .. 4i + 3
@@ -263,7 +262,7 @@ static_assert(offsetof(ReplicationLines, quorum) == 64);
 static_assert(offsetof(ReplicationLines, leader_address) == 128);
 static_assert(offsetof(ReplicationLines, nodes) == 192);
 static_assert(offsetof(ReplicationLines, bytes_received) == 416);
-static_assert(offsetof(ReplicationLines, wait) == 512 && sizeof(ReplicationLines) == 768);
+static_assert(offsetof(ReplicationLines, reserved) == 512 && sizeof(ReplicationLines) == 768);
 
 constexpr uint64_t kReplicationOffset = kJournalOffset + sizeof(JournalLines);
 

@@ -197,7 +197,6 @@ Result<Replayed> build_follower(const Storage& storage, const ArenaSource& sourc
     replicate::announce_cluster(store, options.cluster, options.node);
     replicate::announce_leading_until(store, 1);
     replicate::announce_role(store, options.role);
-    replicate::announce_forwarding(store, options.forwards);
     replicate::announce_tolerated_lag(store, options.tolerated_lag_ms);
     if (options.replaced) replicate::inherit_leader(store, *options.replaced);
     base::fault_point(FaultPoint::follower_arena_filled);  // N4

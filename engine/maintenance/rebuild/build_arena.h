@@ -58,7 +58,6 @@ struct FollowerArenaOptions {
   uint64_t promised_term = 0, cluster = 0, node = 0;
   const commit::Store* replaced = nullptr;  // the current file, whose sessions must move
   arena::ReplicaRole role = arena::ReplicaRole::following;
-  bool forwards = false;
   uint64_t tolerated_lag_ms = 0;
 };
 // Builds a node's arena and replaces the current file with it. An error leaves that file in place.

@@ -115,7 +115,6 @@ Result<void> HostedArena::begin_following(Arena& arena) {
   replicate::announce_leading_until(arena.store(), 1);
   replicate::announce_cluster(arena.store(), cluster_number(config_.cluster), config_.cluster.node);
   replicate::announce_role(arena.store(), ReplicaRole::following);
-  replicate::announce_forwarding(arena.store(), config_.cluster.forwards);
   replicate::announce_tolerated_lag(arena.store(), tolerated_lag_ms_of(config_.cluster));
   arena.publish_state(arena::JournalState::serving);
   arena.begin_service(storage_, state_.journal_id,
@@ -159,7 +158,7 @@ Result<bool> HostedArena::attach() {
 
 Result<void> HostedArena::serve_until_rebuilt(const raft::Log& log) {
   const auto arena = current();
-  if (!arena || arena->replica || !arena->store().is_replicated() || !config_.cluster.forwards) return {};
+  if (!arena || arena->replica || !arena->store().is_replicated()) return {};
   replicate::announce_role(arena->store(), ReplicaRole::sealed);
   arena->awaits_log = true;
   return admit_callers(*arena, log);
@@ -256,7 +255,6 @@ Result<journal::Replayed> HostedArena::replace(const ArenaSource& source, Replic
                                      .node = config_.cluster.node,
                                      .replaced = old ? &old->store() : nullptr,
                                      .role = role,
-                                     .forwards = config_.cluster.forwards,
                                      .tolerated_lag_ms = tolerated_lag_ms_of(config_.cluster)};
   return run_patiently([this] { return must_stop(); },
                        [&] { return build_follower(storage_, source, options); });
@@ -504,15 +502,14 @@ void HostedArena::resume_following() {
   replicate::announce_role(arena->store(), ReplicaRole::following);
 }
 
-Result<bool> HostedArena::take(uint64_t from_lsn, uint64_t bytes_max, journal::BodyForm form,
-                               raft::LogEntry& entry) {
+Result<bool> HostedArena::take(uint64_t from_lsn, uint64_t bytes_max, raft::LogEntry& entry) {
   const auto arena = current();
   if (!arena || !arena->replica) return false;
   if (arena->resize_order && arena->resize_order->first_lsn == from_lsn) {
     entry = *arena->resize_order;
     return true;
   }
-  auto taken = arena->replica->take(from_lsn, bytes_max, form);
+  auto taken = arena->replica->take(from_lsn, bytes_max);
   if (!taken) return taken.error();
   if (taken->count == 0) return false;
   entry = std::move(*taken);

@@ -77,8 +77,7 @@ class HostedArena : public replicate::HostedBook {
 
   void seal(uint64_t term) override;
   void resume_following() override;
-  Result<bool> take(uint64_t from_lsn, uint64_t bytes_max, journal::BodyForm form,
-                    raft::LogEntry& entry) override;
+  Result<bool> take(uint64_t from_lsn, uint64_t bytes_max, raft::LogEntry& entry) override;
   int64_t find_pause_ns(uint64_t records) const override;
   uint64_t end_lsn() const override;
   replicate::Waits waits() const override;

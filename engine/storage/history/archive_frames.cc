@@ -23,7 +23,7 @@ void FrameMaker::add_to_body(const TryAdd& try_add) {
   frame_.memory = std::make_unique_for_overwrite<uint64_t[]>(words);
   const auto room = std::as_writable_bytes(std::span(frame_.memory.get(), words));
   frame_.body = room;
-  const bool is_added = try_add(body_.emplace(journal::BodyForm::packed, paid_, room));
+  const bool is_added = try_add(body_.emplace(paid_, room));
   CASBOOK_ASSERT(is_added);  // An empty frame has room for any record.
 }
 

@@ -217,7 +217,7 @@ Result<Appender::Taken> Appender::take(const commit::Store& store, uint64_t bloc
 Result<bool> Appender::collect(const commit::Store& store, uint64_t room, Buffer& buffer) {
   buffer.begin();
   const size_t body_room = room - std::min(room, sizeof(EntryHeader));
-  BodyWriter body(BodyForm::packed, store.paid_cells(), {buffer.body(), body_room});
+  BodyWriter body(store.paid_cells(), {buffer.body(), body_room});
   auto has_more = take_records(store, end_.next_lsn, body, SIZE_MAX, "journaled");
   buffer.header.first_lsn = end_.next_lsn;
   buffer.header.count = body.count();

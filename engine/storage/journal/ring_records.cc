@@ -20,7 +20,7 @@ Result<bool> take_records(const commit::Store& store, uint64_t from_lsn, BodyWri
   log::EncodedRecord record;
   for (uint64_t lsn = from_lsn; body.count() < kRecordsPerBodyMax; ++lsn) {
     log::prefetch_next_records(store, lsn);
-    if (body.form() != BodyForm::plain && log::fetch_payment_words(store, lsn, payment)) {
+    if (log::fetch_payment_words(store, lsn, payment)) {
       if (!body.add(payment, lsn, bytes_max)) return true;
       continue;
     }

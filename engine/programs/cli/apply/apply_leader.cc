@@ -44,7 +44,7 @@ std::string explain_leader(const std::string& book, const std::string& directory
   }
   return "this host knows of no leader (daemon: " + status.journal.state +
          "): run casbook cluster status on " + (others.empty() ? "another host" : others) +
-         ", and apply the same file on the leader";
+         ", and apply the same file again";
 }
 
 Result<void> expect_leading(const Book& book, const ApplyTarget& target) {

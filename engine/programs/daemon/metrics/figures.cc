@@ -373,8 +373,6 @@ std::string format_metrics(const std::string& book, const std::shared_ptr<api::C
   add_journal(figures, api::read_journal_status(*core, activity.followers), mapping.journal());
   if (!activity.cluster.clustered) return figures.text();
   add_cluster(figures, activity.cluster);
-  figures.add_durations("quorum_wait_seconds", "Time that a caller waited for the level quorum",
-                        arena::read_durations(mapping.replication().wait));
   return figures.text();
 }
 

@@ -32,9 +32,9 @@ Core::Core(std::unique_ptr<arena::Mapping> mapped)
 namespace {
 
 Result<std::shared_ptr<Core>> try_open_core(const std::string& directory, std::string_view name,
-                                            arena::Access access) {
+                                            arena::Access access, arena::Layouts layouts) {
   base::arm_fault_from_environment();
-  auto mapping = arena::attach(directory, std::string(name), access);
+  auto mapping = arena::attach(directory, std::string(name), access, layouts);
   if (!mapping) return mapping.error();
   if (const char* fault = commit::Store::fault_of(**mapping))
     return Error{Code::damaged, false, 0, 0, fault};
@@ -54,10 +54,10 @@ Result<std::shared_ptr<Core>> try_open_core(const std::string& directory, std::s
 
 // The proof of life opens the file a second time, and a daemon may exchange it in between.
 Result<std::shared_ptr<Core>> open_core(const std::string& directory, std::string_view name,
-                                        arena::Access access) {
+                                        arena::Access access, arena::Layouts layouts) {
   constexpr int kAttemptsMax = 100;
   for (int attempt = 1;; ++attempt) {
-    auto core = try_open_core(directory, name, access);
+    auto core = try_open_core(directory, name, access, layouts);
     if (core || core.error().code != Code::book_moved || attempt == kAttemptsMax) return core;
   }
 }

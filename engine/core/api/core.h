@@ -60,7 +60,8 @@ struct Core {
 
 // Book::attach() and observe().
 Result<std::shared_ptr<Core>> open_core(const std::string& directory, std::string_view name,
-                                        arena::Access access);
+                                        arena::Access access,
+                                        arena::Layouts layouts = arena::Layouts::converted);
 
 // level_unavailable, and why, where this book cannot give that level, or not any more, or not now:
 // a daemon's death shows within 10 ms.

@@ -7,7 +7,7 @@
 
 #include <casbook/book.h>
 
-#include "migration/deleted_keys.h"
+#include "migration/formats/deleted_keys.h"
 #include "raft/rules.h"
 
 namespace casbook::daemon {

@@ -5,6 +5,7 @@
 #include <mutex>
 
 #include "daemon/runtime/control_socket.h"
+#include "maintenance/host/config.h"
 #include "maintenance/rebuild/next_file.h"
 #include "maintenance/rebuild/resize.h"
 
@@ -20,16 +21,10 @@ Result<void> ask_cluster_to_resize(const std::string& directory, const std::stri
 // Reads the request that ask_cluster_to_resize() sends. Errors: bad_argument.
 Result<NewLimits> read_cluster_resize(const Json& request);
 
-struct HostResize {
-  NewLimits limits;
-  History history = History::keep;
-};
 // Returns when the daemon of a single host serves the new file. Errors: already_served: what holds
 // the book takes no such request; outcome_unknown; the daemon's refusal.
 Result<void> ask_host_to_resize(const std::string& directory, const std::string& book,
-                                const HostResize& resize);
-// Reads the request that ask_host_to_resize() sends. Errors: bad_argument.
-Result<HostResize> read_host_resize(const Json& request);
+                                const NewLimits& limits);
 
 // Carries a request for a resize from a thread of the control socket to the main thread of a single
 // host, and the outcome back. One request at a time. Thread-safe.
@@ -40,7 +35,7 @@ class ResizeMailbox {
   Result<Json> handle_request(const Json& request, const ControlCommands::MustStop& must_stop);
 
   // Returns the request that waits, if there is one. The caller must answer it.
-  std::optional<HostResize> take();
+  std::optional<NewLimits> take();
   void answer(Result<void> outcome);
 
  private:
@@ -49,15 +44,14 @@ class ResizeMailbox {
   std::mutex mutex_;
   std::condition_variable answered_;
   State state_ = State::empty;
-  HostResize request_;
+  NewLimits request_;
   Result<void> outcome_;
 };
 
 // Works as resize_or_ask(), with the requests above.
-Result<Resized> resize(const std::string& directory, const std::string& book,
-                       const NewLimits& limits, History history = History::keep);
-// Converts the book to the format of this release, unless it has that format already.
-Result<Resized> upgrade(const std::string& directory, const std::string& book,
-                        History history = History::keep);
+Result<void> resize(const std::string& directory, const std::string& book, const NewLimits& limits);
+// Converts a book of an earlier release, or waits until its cluster has. `renames` are as for
+// migration::rename_accounts(). Returns the former format, or today's if there was nothing to do.
+Result<uint32_t> upgrade(const Config& config, const std::vector<std::string>& renames);
 
 }  // namespace casbook::daemon

@@ -13,7 +13,10 @@ struct DeletedKey {
 };
 
 inline constexpr std::array kDeletedKeys{
+    DeletedKey{"arena.payments_per_day", "A book remembers every ID, and its daemon moves old ones to disk"},
+    DeletedKey{"arena.window", "A book remembers every payment ID"},
     DeletedKey{"cluster.forward", "A follower always forwards calls to its leader"},
+    DeletedKey{"journal.archive", "Every journal has an archive"},
     DeletedKey{"journal.marker_file", "The daemon chooses the place of its witness file itself"},
 };
 

@@ -25,9 +25,6 @@ class RefusalWriter {
       : writer_(writer), tables_(tables), sent_(sent), booked_(booked), codes_(codes) {}
 
   Result<bool> write() {
-    if (const auto feature = book::find_later_feature(sent_))
-      if (auto admitted = book::enable_feature(writer_, tables_, *feature); !admitted)
-        return admitted.error();
     // Progress: each further attempt follows another commit on a bucket of these IDs.
     for (;;) {
       const int64_t date_ms = base::wall_clock_ms();
@@ -72,8 +69,7 @@ class RefusalWriter {
       book::PaymentIds::Key key;
       ids_.make_key(booked_[i].id(), key);
       id_set_->clear();
-      book::IdPlan plan = ids_.plan_behind(*set_, writer_.executor(), key, date_ms, *id_set_);
-      older_.plan(booked_[i].id(), key, date_ms, plan, book::kAnyId);
+      const book::IdPlan plan = ids_.plan_behind(*set_, writer_.executor(), key, date_ms, *id_set_);
       if (plan.kind == Kind::found || plan.kind == Kind::raced) return plan.kind;
       if (plan.kind == Kind::too_old) return Code::payment_too_old;
       if (plan.kind == Kind::from_future) return Code::payment_from_future;
@@ -91,7 +87,6 @@ class RefusalWriter {
   const std::span<const Payment> booked_;
   const std::span<const Code> codes_;
   book::PaymentIds ids_{writer_.store(), tables_};
-  book::OlderPayments older_{writer_, tables_};
   const std::unique_ptr<commit::WriteSet> set_ = std::make_unique<commit::WriteSet>();
   const std::unique_ptr<commit::WriteSet> id_set_ = std::make_unique<commit::WriteSet>();
 };

@@ -203,11 +203,12 @@ Result<CarryTotals> carry_over(const backup::RestoreSource& from, uint64_t from_
   if (auto opened = timeline.open(); !opened) return opened.error();
   const auto fork_lsn = find_common_lsn(from, timeline);
   if (!fork_lsn) return fork_lsn.error();
-  if (*fork_lsn < from.last.lsn() &&
-      Position{core->ids.age().peek_forgotten_horizon()}.lsn() > *fork_lsn)
+  const bool may_lack_later_ids =
+      core->ids.may_lack_ids() && Position{core->ids.reuse_horizon()}.lsn() > *fork_lsn;
+  if (*fork_lsn < from.last.lsn() && may_lack_later_ids)
     return base::bad_argument(
-        "BOOK: expected a book that remembers all payment IDs since the histories parted, but its "
-        "window has passed, so payments could be made twice");
+        "BOOK: expected a book that remembers all payment IDs since the histories parted, but it "
+        "lost some before its conversion, so payments could be made twice");
   auto later = WorkSinceFork::read(timeline, *fork_lsn);
   if (!later) return later.error();
   CarryTarget target{book,         *session,          report,

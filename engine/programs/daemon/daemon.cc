@@ -7,6 +7,7 @@
 #include "daemon/metrics/reporter.h"
 #include "daemon/runtime/start_delays.h"
 #include "daemon/serving/history_service.h"
+#include "history/archive.h"
 #include "journal/entry_mending.h"
 #include "maintenance/host/book_rights.h"
 #include "maintenance/host/formatting.h"
@@ -14,6 +15,7 @@
 #include "maintenance/host/memory_defaults.h"
 #include "maintenance/host/start_check.h"
 #include "maintenance/host/troubles.h"
+#include "migration/host/conversion.h"
 #include "raft/libraft.h"
 #include "support/event_log.h"
 
@@ -21,21 +23,14 @@ namespace casbook::daemon {
 
 namespace {
 
-// These defaults stay as they are for existing configurations, but `casbook init` avoids them.
-void warn_of_risky_defaults(const Config& config) {
-  if (config.omits_window)
-    log_event(Severity::warn, "risky_default",
-              {{"key", "arena.window"},
-               {"hint",
-                "by default a book forgets a payment ID after 24 hours, and a later retry "
-                "pays again. Set the window, preferably to forever. An existing book also "
-                "needs casbook resize --window"}});
-  if (config.omits_archive)
-    log_event(Severity::warn, "risky_default",
-              {{"key", "journal.archive"},
-               {"hint",
-                "by default old payments are deleted, so statements and late refunds "
-                "cannot find them. Turn the archive on, or set the key to false"}});
+// Returns the incarnation of the arena that the conversion of a single host has left, or 0.
+Result<uint64_t> convert_former_book(const Config& config, journal::DirectoryStorage& storage) {
+  if (!config.cluster.is_set()) {
+    const auto converted = migration::convert_host(config, storage);
+    return converted ? Result<uint64_t>(converted->incarnation) : converted.error();
+  }
+  const auto prepared = migration::prepare_node(config, storage);
+  return prepared ? Result<uint64_t>(0) : prepared.error();
 }
 
 Result<Left> run_node(const Config& config, journal::DirectoryStorage& storage, LiveKeys& keys,
@@ -91,6 +86,9 @@ Result<void> serve(const Config& at_start) {
   const auto lock = LockFile::hold((*storage)->describe());
   if (!lock) return lock.error();
   if (auto admitted = admit_journal(config); !admitted) return admitted;
+  const auto converted = convert_former_book(config, **storage);
+  if (!converted) return converted.error();
+  if (auto begun = history::ensure_archive(config.journal.directory); !begun) return begun;
   // The service may have to wait for a thread, before the reporter exists that would say so.
   std::optional<PublishedTroubles> early_troubles(std::in_place, config.create.directory,
                                                   config.book);
@@ -98,9 +96,10 @@ Result<void> serve(const Config& at_start) {
   early_troubles.reset();
   const auto reporter = Reporter::start(config, [&history] { history.refresh(); });
   if (!reporter) return reporter.error();
-  warn_of_risky_defaults(config);
   std::optional<LiveKeys> keys;
-  Legacy legacy{TableGrowth(config), history};
+  Legacy legacy{.table_growth = TableGrowth(config),
+                .history = history,
+                .resized = {.incarnation = *converted}};
   // Progress: each life but the last one lost its file, installed a copy, resized, grew, or
   // repaired its journal.
   for (bool is_to_run = pace_restarts(stop); is_to_run;) {

@@ -158,12 +158,11 @@ class StandaloneHost {
   // retired, so that the book must be reopened. After an error the book cannot be served.
   Result<bool> resize_if_due() {
     if (opened_.is_adopted || growing_.is_running()) return false;
-    if (auto request = resizes_.take()) {
-      request->limits.grows_in_place = config_.memory_bytes_max != 0;
-      resizes_.answer(resize(*request));
+    if (const auto limits = resizes_.take()) {
+      resizes_.answer(resize(*limits));
     } else {
       const auto plan = legacy_.table_growth.look(*arena_.core());
-      if (config_.memory_bytes_max != 0 && (plan || room_looks_++ % kPollsBetweenRoomChecks == 0))
+      if (plan || room_looks_++ % kPollsBetweenRoomChecks == 0)
         report_room_for_second(store_.mapping(), config_.create.directory,
                                legacy_.table_growth.foresee_doublings(store_.mapping(), plan));
       if (plan) grow_table(*plan);
@@ -178,7 +177,7 @@ class StandaloneHost {
   }
 
   void grow_table(const GrowthPlan& plan) {
-    if (plan.resize) return legacy_.table_growth.note_outcome(plan, resize({*plan.resize}));
+    if (plan.resize) return legacy_.table_growth.note_outcome(plan, resize(*plan.resize));
     const auto grow = [this, plan] {
       legacy_.table_growth.note_outcome(plan, grow_in_place(*arena_.core(), plan.doublings));
     };
@@ -186,10 +185,10 @@ class StandaloneHost {
   }
 
   // A failure may leave the book closed and without checkpoints.
-  Result<void> resize(const HostResize& wanted) {
+  Result<void> resize(const NewLimits& limits) {
     if (arena_.is_quarantined()) return Code::quarantined;
     const auto request =
-        plan_next_file(store_.mapping(), config_.create.directory, config_.book, wanted.limits);
+        plan_next_file(store_.mapping(), config_.create.directory, config_.book, limits);
     if (!request) return request.error();
     // The pause then has few records to compare and to archive, and the disk is known to work.
     if (auto taken = arena_.checkpoints()->take(); !taken) return taken;
@@ -207,8 +206,7 @@ class StandaloneHost {
       keeper_.reset();
       opened_.appender.reset();
     };
-    auto resized = resize_served(arena_.core(), *request, storage_, wanted.history,
-                                 {shut_book, leave_journal});
+    auto resized = resize_served(arena_.core(), *request, storage_, {shut_book, leave_journal});
     if (!resized) {
       log_event(Severity::warn, "resize_failed",
                 {{"book", config_.book}, {"error", resized.error().message()}});

@@ -5,7 +5,6 @@
 #include "base/clock.h"
 #include "daemon/cluster/cluster_history.h"
 #include "daemon/cluster/run_transfer.h"
-#include "history/archive.h"
 #include "journal/configuration_file.h"
 #include "maintenance/host/bind_address.h"
 #include "maintenance/host/threads.h"
@@ -76,8 +75,7 @@ Result<void> put_in_place(journal::Storage& storage, const CopyTarget& copy,
   // They are of committed history, so they fit the old journal as well as the new one.
   if (auto installed = spill::install_received_runs(storage.describe(), runs); !installed)
     return installed;
-  if (copy.begin().base_next_lsn > commit::kFirstLsn && past::is_archive_active(storage.describe()))
-    report_incomplete_history();
+  if (copy.begin().base_next_lsn > commit::kFirstLsn) report_incomplete_history();
   return install_fetched_journal(storage, copy);
 }
 

@@ -138,9 +138,7 @@ Result<void> ClusterHistory::repair(const DamagedHistory& damaged,
 }
 
 void ClusterHistory::run_round(const history::Lineage& lineage) {
-  const auto own = history::is_archive_active(catch_up_.node().storage->describe())
-                       ? ask({config_.cluster.node, ""}, [] { return false; })
-                       : history::StoredRanges{};
+  const auto own = ask({config_.cluster.node, ""}, [] { return false; });
   const Result<void> done = own ? complete(*own, lineage) : own.error();
   if (job_.must_stop()) return;
   if (done) clear_trouble("history_incomplete");

@@ -170,6 +170,9 @@ Result<void> ClusterNode::open_control() {
   commands.add("resize", [this](const Json& request, const ControlCommands::MustStop&) {
     return handle_resize_request(request);
   });
+  commands.add("upgrade", [this](const Json& request, const ControlCommands::MustStop&) {
+    return handle_upgrade_request(request);
+  });
   auto opened = ControlSocket::open(*path, std::move(commands));
   if (!opened) return opened.error();
   control_ = std::move(*opened);

@@ -110,13 +110,14 @@ class ClusterNode {
   // In a turn, after any event. An error ends the node.
   void settle(const Result<void>& done);
 
-  // --- cluster_node_resize.cc; the last three under the mutex
+  // --- cluster_node_resize.cc; the last two under the mutex
   Result<Json> handle_resize_request(const Json& request);
+  Result<Json> handle_upgrade_request(const Json& request);
   void grow_tables_if_due(TableGrowth& table_growth);
+  void convert_if_due(const std::shared_ptr<api::Core>& core);
   Result<void> grow_table(const api::Core& core, const GrowthPlan& plan);
   Result<void> reserve_on_peers(const MemoryRequest& request, Reservation needed);
   Result<Position> order_resize(NewLimits limits, Reservation needed);
-  bool may_grow_in_place() const;
   bool is_leading() const;
   Result<void> expect_able_to_resize() const;
 
@@ -200,6 +201,7 @@ class ClusterNode {
   NodeWitness witness_{config_, storage_, ground_.state};  // the reader's, once that runs
   std::vector<std::thread> threads_;
   std::unique_ptr<ControlSocket> control_;
+  int64_t next_conversion_ns_ = 0;  // main thread
   BackgroundJob growing_{"table-growth", Haste::work};  // main thread
 };
 

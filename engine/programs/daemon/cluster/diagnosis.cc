@@ -38,7 +38,6 @@ std::string describe_settings(const journal::BookShape& shape) {
        << ",arena.accounts=" << header.geometry.accounts
        << ",arena.payments=" << header.geometry.payments
        << ",arena.leases=" << header.geometry.leases << ",arena.ledgers=" << header.geometry.ledgers
-       << ",arena.window=" << header.geometry.window_ms / 1000 << "s"
        << ",arena.holds=" << 1000 * header.geometry.hold_thousands
        << ",format=" << header.format_version;
   return text.str().substr(0, transport::kSettingsBytesMax);

@@ -34,13 +34,11 @@ history::RangeSet find_last_copies(const std::optional<history::StoredRanges>& l
   history::StoredRanges together;
   for (const auto& member : remaining) {
     if (!member) continue;
-    together.is_archiving |= member->is_archiving;
     together.committed_lsn = std::max(together.committed_lsn, member->committed_lsn);
     together.dropped_lsn = std::max(together.dropped_lsn, member->dropped_lsn);
     together.held = history::unite_ranges(std::move(together.held), member->list_sound());
     together.absent = history::unite_ranges(std::move(together.absent), member->absent);
   }
-  if (!leaving.value_or(together).is_archiving) return {};
   if (!leaving) return history::subtract_ranges(together.list_gaps(), together.absent);
   if (std::ranges::none_of(remaining, [](const auto& member) { return member.has_value(); }))
     return leaving->list_sound();

@@ -13,7 +13,6 @@ namespace {
 std::vector<std::pair<const char*, std::string>> list_host_settings(const Config& config) {
   const ClusterConfig& cluster = config.cluster;
   return {{"journal.in_memory", config.journal.in_memory ? "true" : "false"},
-          {"journal.archive", config.journal.archive ? "true" : "false"},
           {"cluster.election_timeout", base::format_duration(cluster.election_timeout)},
           {"cluster.heartbeat", base::format_duration(cluster.heartbeat)},
           {"cluster.mode", cluster.is_multicast ? "multicast" : "unicast"},

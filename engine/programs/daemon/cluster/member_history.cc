@@ -36,7 +36,7 @@ Result<void> expect_other_copies(const ClusterHistory& history, uint64_t leaving
       "ID " + id + ": node " + id + (stored_ranges ? " has" : " may have") +
       " the last copy of the records " + history::describe_ranges(last_copies) +
       (silent.empty() ? "" : ". Not answering: " + silent) +
-      ". Let it run until another host with an archive has fetched them, or pass --force to lose "
+      ". Let it run until another host has fetched them, or pass --force to lose "
       "that part of the history");
 }
 
@@ -54,9 +54,8 @@ Json describe_history_of(const ClusterHistory& history, const raft::Server& host
   const uint64_t missing =
       count_present(history::subtract_ranges(all, stored_ranges->list_sound()));
   return {{"answers", true},
-          {"archives", stored_ranges->is_archiving},
           {"records", count_present(all)},
-          {"missing", stored_ranges->is_archiving ? missing : 0}};
+          {"missing", missing}};
 }
 
 }  // namespace casbook::daemon

@@ -13,7 +13,7 @@ Result<void> expect_other_copies(const ClusterHistory& history, uint64_t leaving
                                  const ControlCommands::MustStop& must_stop);
 
 // Returns {"answers": false, "error": "..."}, or
-// {"answers": true, "archives": true, "records": 900, "missing": 200}.
+// {"answers": true, "records": 900, "missing": 200}.
 Json describe_history_of(const ClusterHistory& history, const raft::Server& host,
                          const ControlCommands::MustStop& must_stop);
 

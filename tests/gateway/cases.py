@@ -76,7 +76,7 @@ class Host(scene.Host):
 
     def leads(self) -> bool:
         """Asks the gateway, which learns of an election later than the daemon."""
-        return ask_once(self, "EXISTS probe") == 0
+        return "casbook_leads:1" in str(ask_once(self, "INFO"))
 
 
 def ask_once(host: Host, request: str) -> Any:

@@ -69,7 +69,8 @@ class Following(GroupCase):
         with contextlib.suppress(ConnectionError):
             self.assert_refused(locker("SET k v NX"), "^(CLUSTERDOWN|MOVED)")
         self.assert_refused(payer.read(), "^(CASBOOK outcome_unknown|CLUSTERDOWN|MOVED)")
-        until(lambda: str(ask_once(leader, "GET k")).startswith("CLUSTERDOWN"))
+        until(lambda: not leader.leads())
+        self.assert_refused(ask_once(leader, "CASBOOK.BALANCE alice TIMEOUT 100"), "not_leader|wait_timeout")
         until(lambda: ask_once(leader, "CLUSTER SLOTS")[0][2][0] != leader.gateway.address[0])
         for host in others:
             host.daemon.send_signal(signal.SIGCONT)
@@ -81,7 +82,9 @@ class PaymentsOnce(GroupCase):
     def test_acknowledged_payments_survive_failover_and_the_rest_pay_once(self) -> None:
         leader, count = self.leader(), 2000
         requests = [encode(payment(n)) for n in range(count)]
-        wire = leader.gateway.connect().send_bytes(b"".join(requests[:500]))
+        wire = leader.gateway.connect()
+        wire("CLUSTER SLOTS")  # The requests of other clients would wait for the daemon's return.
+        wire.send_bytes(b"".join(requests[:500]))
         first = [wire.read() for _ in range(100)]
         wire.send_bytes(b"".join(requests[500:1500]))
         leader.daemon.pause()

@@ -18,9 +18,6 @@ TOLERATED_LAG_SECONDS = 1
 class ForwardingHost(Host):
     has_page = True
 
-    def leads(self):
-        return "casbook_leads:1" in str(ask_once(self, "INFO"))
-
 
 class ForwardingCase(GroupCase):
     host_class = ForwardingHost

@@ -35,6 +35,8 @@ class Confirmed(GroupCase):
     def test_a_leader_that_cannot_reach_a_majority_answers_no_read(self) -> None:
         leader = self.leader()
         wires = {request: leader.gateway.connect() for request in READS + DECLINES}
+        for wire in wires.values():
+            wire("CASBOOK.LEVEL best TIMEOUT 6000")  # A deposed leader waits this long for the next one.
         cheap = leader.gateway.connect()
         followers = [host for host in self.hosts if host is not leader]
         for host in followers:
@@ -49,7 +51,7 @@ class Confirmed(GroupCase):
             send(wires[request], request)
         for request, wire in wires.items():
             with self.subTest(request):
-                self.assert_refused(last_answer(wire, request), "^(CLUSTERDOWN|MOVED|closed|EXECABORT|CASBOOK outcome_unknown)")
+                self.assert_refused(last_answer(wire, request), "^(CLUSTERDOWN|MOVED|closed|EXECABORT|CASBOOK (outcome_unknown|wait_timeout))")
         for host in followers:
             host.daemon.send_signal(signal.SIGCONT)
         self.assertEqual(self.ask_leader("MGET k"), ["v"])

@@ -54,7 +54,8 @@ class Following(GroupCase):
         leader.kill()
         time.sleep(0.05)
         began = time.monotonic()
-        was_known = str(ask_once(follower, "GET k")).endswith(leader.gateway.endpoint)
+        answer = self.ask_as_cluster_client(follower, "CASBOOK.BALANCE alice TIMEOUT 2000")
+        was_known = str(answer).endswith(leader.gateway.endpoint)
         ask_once(follower, "CLUSTER SLOTS")
         self.assertTrue(not was_known or time.monotonic() - began > 0.6)
 

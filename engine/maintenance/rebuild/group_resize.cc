@@ -5,6 +5,7 @@
 
 #include "api/core.h"
 #include "base/assert.h"
+#include "history/archive.h"
 #include "journal/checkpoint.h"
 #include "journal/entry_mending.h"
 #include "log/durable.h"
@@ -71,8 +72,11 @@ Result<void> checkpoint_resized_book(const Config& config, const std::shared_ptr
   const journal::ResizeOrder& order = *decoded;
   const auto planned = plan_ordered_file(*old->mapping, config.create.directory, config.book, order);
   if (!planned) return planned.error();
-  if (planned->geometry.is_converted() && !old->mapping->geometry().is_converted())
-    if (auto written = migration::write_converted_runs(old, entry.last()); !written) return written;
+  if (planned->geometry.is_converted() && !old->mapping->geometry().is_converted()) {
+    Result<void> done = migration::write_converted_runs(old, entry.last());
+    if (done) done = history::drop_missing_beginning(storage.describe(), log::last_position(old->store));
+    if (!done) return done;
+  }
   return arena::create_unnamed(*planned, [&](arena::Mapping& next) -> Result<void> {
     commit::Store::format_cells(next);
     auto filled = fill_next_file(old->store, next, entry.last(), order.date_ms, {order.former_horizon});

@@ -375,9 +375,15 @@ Result<void> HostedArena::apply_resize_order(Arena& arena, const raft::LogEntry&
   if (auto equal = MemoryCheck(arena.store(), storage_, state_.journal_id).compare_idle_book();
       !equal)
     return equal;
+  const bool is_conversion = !arena.mapping().geometry().is_converted() &&
+                             journal::decode_resize_order(entry.body)->former_window_ms == 0;
   const auto write = [&] {
     if (auto removed = remove_damaged_checkpoints_after(storage_, entry.last()); !removed)
       return removed;
+    // The conversion recalls payment IDs from the history, so every host needs all of it.
+    if (is_conversion)
+      if (auto gathered = repairs_.gather_history(arena.store(), [this] { return must_stop(); }); !gathered)
+        return gathered;
     return checkpoint_resized_book(
         config_, arena.core(), entry, storage_,
         {.journal_id = state_.journal_id, .shape = {.founding_digest = founding_digest_}});
@@ -388,6 +394,8 @@ Result<void> HostedArena::apply_resize_order(Arena& arena, const raft::LogEntry&
   was_resized_ = true;
   if (auto rebuilt = rebuild(entry.last()); !rebuilt) return rebuilt;
   move_subscribers(arena.store(), current()->store());
+  if (is_conversion)
+    log_event(Severity::info, "book_upgraded", {{"book", config_.book}, {"format", uint64_t{arena::kFormatVersion}}});
   return {};
 }
 

@@ -27,6 +27,8 @@ struct PeerRepairs {
   std::function<Result<void>(const journal::JournalEnd& after, const MustStop&)> repair_entry;
   std::function<Result<void>(const DamagedHistory&, const MustStop&)> repair_history;
   std::function<void(history::RangeSet)> note_damaged_history;  // all that could not be repaired
+  // Fetches all the records of `book` that this host lacks and another has.
+  std::function<Result<void>(const commit::Store& book, const MustStop&)> gather_history;
 };
 
 struct ScrubPlan {

@@ -5,6 +5,7 @@
 
 #include <fcntl.h>
 
+#include "arena/available_memory.h"
 #include "arena/boot_stamp.h"
 #include "arena/header.h"
 #include "arena/mapping_access.h"
@@ -81,6 +82,8 @@ Result<void> FormerArena::lock_attachments() const {
                             ". Stop the gateway and the programs of the earlier release first");
 }
 
+std::string FormerArena::directory() const { return std::filesystem::path(path_).parent_path(); }
+
 uint64_t FormerArena::journal_id() const {
   return lines_at<arena::ControlLines>(arena::kControlOffset).journal.lo.load_relaxed();
 }
@@ -107,7 +110,7 @@ Result<arena::CreateRequest> FormerArena::plan_copy() const {
                               .owner = status_.st_uid,
                               .group = status_.st_gid,
                               .mode = status_.st_mode & 0777},
-                             std::filesystem::path(path_).parent_path());
+                             directory());
 }
 
 Result<void> FormerArena::copy_regions(const arena::Mapping& to, arena::Doublings doublings) const {
@@ -131,7 +134,7 @@ Result<void> FormerArena::copy_regions(const arena::Mapping& to, arena::Doubling
 Result<std::shared_ptr<api::Core>> FormerArena::copy() const {
   const auto stale = arena::find_journal_of_stale(file_, path_);
   if (!stale) return stale.error();
-  if (*stale != 0) return base::error_of(Code::damaged, path_ + " is from before the last boot");
+  if (*stale != 0) return base::error_of(Code::book_missing, path_ + " is from before the last boot");
   auto request = plan_copy();
   if (!request) return request.error();
   auto mapping = arena::create_private(*request);
@@ -152,6 +155,13 @@ Result<std::shared_ptr<api::Core>> FormerArena::copy() const {
   for (uint32_t session = 0; session < core->store.sessions(); ++session)
     commit::Executor(core->store).run_session(session);
   return core;
+}
+
+Result<void> expect_memory_room(const std::string& directory, uint64_t bytes) {
+  const auto fits = arena::expect_memory(directory, bytes, arena::MemoryLimit::max);
+  if (fits) return {};
+  return base::reword(fits.error(), "the conversion needs " + std::to_string((bytes >> 20) + 1) +
+                                        " MiB of free memory in " + directory);
 }
 
 }  // namespace casbook::migration

@@ -17,6 +17,7 @@ class FormerArena {
                                                  const std::string& book);
 
   const std::string& path() const { return path_; }
+  std::string directory() const;
   uint32_t format() const { return header_.format_version; }
   // These two are empty for a book without a journal.
   uint64_t journal_id() const;
@@ -27,7 +28,7 @@ class FormerArena {
   // Returns the plan of the copy, with the rights of the file. Errors: damaged, truncated.
   Result<arena::CreateRequest> plan_copy() const;
   // Returns the copy, in which the commits of dead processes are finished. Errors: no_memory;
-  // damaged or truncated, also for a file from before the last boot.
+  // damaged; truncated; book_missing for a file from before the last boot.
   Result<std::shared_ptr<api::Core>> copy() const;
 
  private:
@@ -50,5 +51,8 @@ class FormerArena {
   std::unique_ptr<HeaderPage> page_ = std::make_unique<HeaderPage>();
   arena::FixedHeader header_{};
 };
+
+// Errors: no_memory, with the bytes needed.
+Result<void> expect_memory_room(const std::string& directory, uint64_t bytes);
 
 }  // namespace casbook::migration

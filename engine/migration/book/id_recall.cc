@@ -284,10 +284,10 @@ Result<void> write_converted_runs(const std::shared_ptr<api::Core>& former, Posi
   return {};
 }
 
-Result<uint64_t> estimate_run_bytes(const std::shared_ptr<api::Core>& former) {
+Result<void> expect_room_for_runs(const std::shared_ptr<api::Core>& former, uint64_t other_bytes) {
   IdRecall recall(former);
-  if (auto opened = recall.open(); !opened) return opened.error();
-  return recall.estimate_bytes();
+  if (auto opened = recall.open(); !opened) return opened;
+  return expect_disk_room(history::find_journal_directory(*former), recall.estimate_bytes() + other_bytes);
 }
 
 Result<void> expect_disk_room(const std::string& directory, uint64_t bytes) {

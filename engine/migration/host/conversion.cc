@@ -2,11 +2,9 @@
 
 #include <algorithm>
 
-#include "arena/available_memory.h"
 #include "base/clock.h"
 #include "base/error.h"
 #include "history/archive.h"
-#include "history/holdings.h"
 #include "maintenance/host/arena_room.h"
 #include "maintenance/host/book_rights.h"
 #include "maintenance/host/introduction.h"
@@ -42,29 +40,38 @@ std::optional<journal::CheckpointHeader> find_former_state(const journal::Storag
   return starts->front();
 }
 
+std::string advise_removal(const Config& config) {
+  return "remove it with `casbook destroy " + config.book + "`";
+}
+
+Error describe_foreign_arena(const FormerArena& arena, const Config& config) {
+  return error_of(Code::foreign_journal, arena.path() + " does not belong to the journal in " +
+                                             config.journal.directory +
+                                             ". Check journal.directory, or " + advise_removal(config));
+}
+
 Result<void> expect_arena_of(const FormerArena& arena, uint64_t journal_id, const Config& config) {
-  const std::string removal = "remove it with `casbook destroy " + config.book + "`";
-  if (arena.journal_id() != journal_id && arena.plan_copy())
-    return error_of(Code::foreign_journal, arena.path() + " does not belong to the journal in " +
-                                               config.journal.directory +
-                                               ". Check journal.directory, or " + removal);
+  if (arena.journal_id() != journal_id && arena.plan_copy()) return describe_foreign_arena(arena, config);
   if (!arena.is_quarantined()) return {};
   return error_of(Code::quarantined, arena.path() +
                                          " is quarantined. Lift that with the earlier release, or " +
-                                         removal + ", so that it is rebuilt from the journal");
+                                         advise_removal(config) + ", so that it is rebuilt from the journal");
 }
 
-// Two books exist at once: the former one from the journal, and the converted one.
-Result<void> expect_memory_room(const Config& config, const journal::CheckpointHeader& state,
-                                const std::optional<FormerArena>& arena) {
+uint64_t count_new_segment_bytes(const Config& config) {
+  return journal::kSegmentBytesMin + 2 * config.journal.segment_bytes;
+}
+
+// Two books exist at once: the former one from the journal, and the converted one. The disk's figure
+// is a lower bound, because the rest is known only after the replay.
+Result<void> expect_room(const Config& config, const journal::CheckpointHeader& state,
+                         const std::optional<FormerArena>& arena) {
   const auto request = journal::request_of(state.shape, config.create.directory);
   if (!request) return request.error();
   const uint64_t book_bytes = daemon::count_book_bytes(*request, {state.doublings});
   const uint64_t bytes = 2 * book_bytes - std::min(book_bytes, arena ? arena->count_bytes() : 0);
-  const auto fits = arena::expect_memory(request->directory, bytes, arena::MemoryLimit::max);
-  if (fits) return {};
-  return base::reword(fits.error(), "the conversion needs " + std::to_string((bytes >> 20) + 1) +
-                                        " MiB of free memory: " + fits.error().detail);
+  if (auto fits = expect_memory_room(request->directory, bytes); !fits) return fits;
+  return expect_disk_room(config.journal.directory, count_new_segment_bytes(config));
 }
 
 Result<void> begin_archive(const std::string& directory) {
@@ -83,7 +90,7 @@ class HostConversion {
                        std::span<const std::string> renames) {
     Result<void> done = daemon::expect_journal_of({}, storage_, state_);
     if (done && arena_) done = expect_arena_of(*arena_, state_.journal_id, config_);
-    if (done) done = expect_memory_room(config_, start, arena_);
+    if (done) done = expect_room(config_, start, arena_);
     if (done && arena_) done = take_over_arena();
     if (done) done = load_former_book(renames);
     if (done) done = expect_no_twins(former_->store);
@@ -108,12 +115,16 @@ class HostConversion {
     return wanted ? daemon::find_source(storage_, state_.journal_id, *wanted) : wanted.error();
   }
 
-  // A damaged arena is given up, as at any start.
+  // A stale or damaged arena is given up, as at any start.
   Result<void> take_over_arena() {
     const auto copy = arena_->copy();
     const auto sound = copy ? daemon::check_ring((*copy)->store, storage_) : copy.error();
     if (!sound) {
       const Code code = sound.error().code;
+      if (code == Code::book_missing) {
+        log_event(daemon::Severity::info, "arena_stale", {{"path", arena_->path()}});
+        return {};
+      }
       if (code != Code::damaged && code != Code::truncated) return sound;
       log_event(daemon::Severity::error, "arena_rejected", {{"error", sound.error().message()}});
       return {};
@@ -146,13 +157,10 @@ class HostConversion {
     auto source = find_source();
     if (!source) return source.error();
     source_ = std::move(*source);
-    auto mapping = arena::create_private(source_.request);
-    if (!mapping) return mapping.error();
-    former_ = std::make_shared<api::Core>(std::move(*mapping));
-    const auto end = renames.empty() ? replay_journal() : replay_and_rename(renames);
+    auto end = load(false, renames);
+    // The converted book continues from a record, and a new term adds one.
+    if (end && end->position().value == 0) end = load(true, renames);
     if (!end) return end.error();
-    if (end->position().value == 0)
-      return error_of(Code::damaged, storage_.describe() + " has no record");
     end_ = *end;
     // The converted journal begins after every segment, also after one that has no entry yet.
     const auto names = storage_.list();
@@ -160,6 +168,14 @@ class HostConversion {
     for (const std::string& name : *names)
       end_.segment = std::max(end_.segment, journal::segment_number(name).value_or(0));
     return {};
+  }
+
+  Result<journal::JournalEnd> load(bool needs_term, std::span<const std::string> renames) {
+    former_.reset();
+    auto mapping = arena::create_private(source_.request);
+    if (!mapping) return mapping.error();
+    former_ = std::make_shared<api::Core>(std::move(*mapping));
+    return needs_term || !renames.empty() ? replay_and_rename(renames) : replay_journal();
   }
 
   Result<journal::JournalEnd> replay_journal() const {
@@ -180,15 +196,12 @@ class HostConversion {
   }
 
   Result<void> expect_room_on_disk() const {
-    const auto run_bytes = estimate_run_bytes(former_);
-    const auto segments =
-        run_bytes ? journal::list_segments(storage_, state_.journal_id) : run_bytes.error();
+    const auto segments = journal::list_segments(storage_, state_.journal_id);
     if (!segments) return segments.error();
     const uint64_t records = segments->empty() ? 0 : end_.next_lsn - segments->front().header.next_lsn;
-    return expect_disk_room(storage_.describe(),
-                            *run_bytes + records * kArchivedRecordBytes +
+    return expect_room_for_runs(former_, records * kArchivedRecordBytes +
                                 former_->accounts.accounts_opened() * kCheckpointAccountBytes +
-                                journal::kSegmentBytesMin + 2 * config_.journal.segment_bytes);
+                                count_new_segment_bytes(config_));
   }
 
   Result<void> convert_journal() {
@@ -258,7 +271,7 @@ Result<Converted> convert_locked(const Config& config, journal::DirectoryStorage
   const auto state = daemon::open_journal(storage);
   if (!state) return state.error();
   const auto start = state->journal_id == 0 ? std::nullopt : find_former_state(storage);
-  if (!start && !arena) return Converted{};
+  if (!start && !arena) return Converted{state->journal_id == 0 ? 0 : arena::kFormatVersion};
   Converted converted{arena ? arena->format() : start->shape.header.format_version};
   if (start) {
     const auto incarnation =
@@ -314,15 +327,12 @@ Result<void> prepare_node(const Config& config, journal::DirectoryStorage& stora
   const auto state = arena ? daemon::open_journal(storage) : arena.error();
   if (!state) return state.error();
   Result<void> done;
-  if (*arena && state->journal_id != 0) done = expect_arena_of(**arena, state->journal_id, config);
+  // A host without a journal is about to join. Its arena may be the only copy of another book.
+  if (*arena && state->journal_id == 0) return describe_foreign_arena(**arena, config);
+  if (*arena) done = daemon::expect_journal_of(config.cluster, storage, *state);
+  if (done && *arena) done = expect_arena_of(**arena, state->journal_id, config);
   if (const auto start = find_former_state(storage); done && start) {
-    done = expect_memory_room(config, *start, *arena);
-    // A host that kept an archive may still be fetching its beginning from the others.
-    const auto archive = journal::DirectoryStorage::at(history::archive_path(storage.describe()));
-    const bool kept_archive = history::has_archive(storage.describe()) && !archive.has(kPausedArchive);
-    const history::RangeSet absent = history::read_absent_records(storage);
-    if (done && (!kept_archive || (!absent.empty() && absent.front().first == commit::kFirstLsn)))
-      done = history::drop_missing_beginning(storage.describe(), Position{start->position});
+    done = expect_room(config, *start, *arena);
     if (done) done = begin_archive(storage.describe());
   }
   return done && *arena ? arena::destroy(directory, config.book) : done;

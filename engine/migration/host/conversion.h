@@ -14,7 +14,7 @@
 namespace casbook::migration {
 
 struct Converted {
-  uint32_t former_format = 0;  // 0: nothing was converted
+  uint32_t former_format = 0;  // today's if it is converted already, and 0 if there is no book
   uint64_t incarnation = 0;    // of the new arena, which is closed, if the book has a journal
 };
 

@@ -45,6 +45,7 @@ Result<void> convert_unserved_book(const FormerArena& arena, std::span<const std
   if (arena.is_quarantined())
     return base::error_of(Code::quarantined,
                           arena.path() + " is quarantined. Lift that with the earlier release");
+  if (auto fits = expect_memory_room(arena.directory(), 2 * arena.count_bytes()); !fits) return fits;
   const auto former = arena.copy();
   if (!former) return former.error();
   const commit::Store& old = (*former)->store;

@@ -1,12 +1,14 @@
 #include "daemon/cluster/cluster_history.h"
 
 #include <algorithm>
+#include <thread>
 
 #include "base/clock.h"
 #include "base/error.h"
 #include "daemon/cluster/history_rules.h"
 #include "history/archive.h"
 #include "history/retention.h"
+#include "log/log_reader.h"
 
 namespace casbook::daemon {
 
@@ -15,6 +17,7 @@ namespace {
 constexpr int64_t kFetchPauseNsMin = 200 * base::kNsPerMs;
 constexpr int64_t kFetchPauseNsMax = 10'000 * base::kNsPerMs;
 constexpr int64_t kGapSearchRestNs = 60'000 * base::kNsPerMs;
+constexpr int64_t kSilentHostWaitNs = 30'000 * base::kNsPerMs;
 constexpr std::chrono::seconds kHistoryHandshakeTime{2};
 
 Error describe_silence(const std::vector<HistorySource>& sources) {
@@ -116,6 +119,7 @@ PeerRepairs ClusterHistory::offer_repairs() {
                                    node.state.journal_id, after);
   };
   repairs.repair_history = std::bind_front(&ClusterHistory::repair, this);
+  repairs.gather_history = std::bind_front(&ClusterHistory::gather, this);
   repairs.note_damaged_history = [this](history::RangeSet damaged) {
     const std::lock_guard lock(mutex_);
     own_.damaged = std::move(damaged);
@@ -137,9 +141,30 @@ Result<void> ClusterHistory::repair(const DamagedHistory& damaged,
                       : fill_gap(fetch, damaged.records);
 }
 
+// A host that is down, or does not know yet what is committed, is awaited only for a while.
+Result<void> ClusterHistory::gather(const commit::Store& book, const MustStop& must_stop) {
+  const uint64_t last_lsn = log::last_position(book).lsn();
+  const auto is_current = [&](const HistorySource& source) {
+    return source.stored_ranges && source.stored_ranges->committed_lsn >= last_lsn;
+  };
+  const int64_t until_ns = base::monotonic_ns() + kSilentHostWaitNs;
+  for (; !must_stop(); std::this_thread::sleep_for(std::chrono::nanoseconds(kFetchPauseNsMin / 10))) {
+    if (describe_own().committed.lsn() < last_lsn) continue;
+    const auto own = ask({config_.cluster.node, ""}, must_stop);
+    if (!own) return own.error();
+    if (own->list_gaps().empty()) return {};
+    const bool is_patient = base::monotonic_ns() < until_ns;
+    if (is_patient && !std::ranges::all_of(ask_other_members(must_stop), is_current)) continue;
+    const auto done = complete(*own, history::Lineage(book), false);
+    if (done || (!is_patient && done.error().code == Code::past_missing)) return {};
+    if (!is_patient) return done;
+  }
+  return Code::wait_cancelled;
+}
+
 void ClusterHistory::run_round(const history::Lineage& lineage) {
   const auto own = ask({config_.cluster.node, ""}, [] { return false; });
-  const Result<void> done = own ? complete(*own, lineage) : own.error();
+  const Result<void> done = own ? complete(*own, lineage, pause_ns_ == 0) : own.error();
   if (job_.must_stop()) return;
   if (done) clear_trouble("history_incomplete");
   // Other troubles report a history that cannot be listed.
@@ -150,11 +175,12 @@ void ClusterHistory::run_round(const history::Lineage& lineage) {
 
 // It also asks for absent records, because an operator may have put them back on one host.
 Result<void> ClusterHistory::complete(const history::StoredRanges& own,
-                                      const history::Lineage& lineage) {
+                                      const history::Lineage& lineage, bool is_first_try) {
+  const std::lock_guard completing(completing_);
   const history::RangeSet gaps = own.list_gaps();
   if (gaps.empty() && own.absent.empty()) return {};
   const auto warn_unless_absent = [&](const history::RangeSet& absent) {
-    if (pause_ns_ == 0 && !history::subtract_ranges(gaps, absent).empty())
+    if (is_first_try && !history::subtract_ranges(gaps, absent).empty())
       report_incomplete_history();
   };
   warn_unless_absent(own.absent);

@@ -34,11 +34,14 @@ class ClusterHistory {
   std::vector<HistorySource> ask_other_members(const MustStop& must_stop) const;
   uint64_t count_reserved_bytes() const;
   Result<void> repair(const DamagedHistory& damaged, const MustStop& must_stop) const;
+  Result<void> gather(const commit::Store& book, const MustStop& must_stop);
   void run_round(const history::Lineage& lineage);
-  Result<void> complete(const history::StoredRanges& own, const history::Lineage& lineage);
+  Result<void> complete(const history::StoredRanges& own, const history::Lineage& lineage,
+                        bool is_first_try);
 
   const Config& config_;
   CatchUp& catch_up_;
+  std::mutex completing_;  // around complete(); taken before mutex_
   // The job owns these three while it runs.
   int64_t next_round_ns_ = 0;
   int64_t pause_ns_ = 0;

@@ -10,6 +10,7 @@
 #include "maintenance/host/own_session.h"
 #include "maintenance/host/troubles.h"
 #include "maintenance/rebuild/group_resize.h"
+#include "migration/book/id_recall.h"
 #include "migration/book/twin_accounts.h"
 #include "support/event_log.h"
 
@@ -46,7 +47,9 @@ void ClusterNode::convert_if_due(const std::shared_ptr<api::Core>& core) {
   if (base::monotonic_ns() < next_conversion_ns_) return;
   next_conversion_ns_ = base::monotonic_ns() + kConversionRestNs;
   growing_.begin([this, core] {
-    const auto ordered = order_resize(find_present_limits(*core), Reservation::of_majority);
+    const auto room = migration::expect_room_for_runs(core);
+    const auto ordered =
+        room ? order_resize(find_present_limits(*core), Reservation::of_majority) : room.error();
     if (ordered || ordered.error().code == Code::not_leader)
       return clear_troubles("book_not_upgraded");
     raise_trouble({.name = "book_not_upgraded",
@@ -61,14 +64,22 @@ Result<Json> ClusterNode::handle_upgrade_request(const Json& request) {
     return base::bad_argument("renames: expected a list of texts");
   const std::lock_guard resizing(resizing_);
   std::unique_lock lock(mutex_);
-  if (auto able = expect_able_to_resize(); !able) return able.error();
-  const auto core = arena_->served()->core();
+  const auto served = arena_->served();
+  const auto able = expect_able_to_resize();
   lock.unlock();
+  if (!served) return replicate::not_leader({});
+  const auto core = served->core();
   if (core->mapping->geometry().is_converted()) return Json::object();
+  if (!able) {
+    const auto distinct = migration::expect_no_twins(core->store);
+    return distinct ? able.error()
+                    : base::reword(distinct.error(), distinct.error().detail + " on the leader");
+  }
   Result<void> renamed = Code::sessions_full;
   commit_in_own_session(*core, [&](log::LogWriter& writer) {
     renamed = migration::rename_accounts(writer, renames.get<std::vector<std::string>>());
   });
+  if (renamed) renamed = migration::expect_room_for_runs(core);
   const auto tried = renamed ? try_resize(config_, core->store, find_present_limits(*core)) : renamed.error();
   return tried ? Result<Json>(Json::object()) : tried.error();
 }

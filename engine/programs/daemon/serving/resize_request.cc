@@ -75,16 +75,26 @@ Result<Json> send_request(const std::string& directory, const std::string& book,
   return ask_daemon(*path, request, kResizeTimeout.count());
 }
 
-// Only the leader can rename an account, or tell why the conversion fails.
+// Asks the daemon too, which renames accounts and tells why the conversion fails. A node closes its
+// control socket for a moment when it converts.
 Result<void> await_cluster_conversion(const std::string& directory, const std::string& book,
-                                      const std::vector<std::string>& renames) {
-  const auto answer = send_request(directory, book, {{"command", "upgrade"}, {"renames", renames}});
-  if (!answer && (answer.error().code != Code::not_leader || !renames.empty())) return answer.error();
-  const auto until = std::chrono::steady_clock::now() + kResizeTimeout;
-  for (;; std::this_thread::sleep_for(kOutcomePoll)) {
+                                      std::vector<std::string> renames) {
+  using Clock = std::chrono::steady_clock;
+  constexpr std::chrono::seconds kSilenceMax{10};
+  constexpr std::chrono::milliseconds kAskPeriod{500};
+  const auto until = Clock::now() + kResizeTimeout;
+  for (auto heard = Clock::now();; std::this_thread::sleep_for(kAskPeriod)) {
     const auto file = arena::attach(directory, book, arena::Access::read_only);
     if (file) return {};
-    if (std::chrono::steady_clock::now() >= until) return file.error();
+    if (Clock::now() >= until) return file.error();
+    const auto answer = send_request(directory, book, {{"command", "upgrade"}, {"renames", renames}});
+    const Code code = answer ? Code{} : answer.error().code;
+    const bool is_silent = code == Code::not_served || code == Code::outcome_unknown;
+    if (!is_silent) heard = Clock::now();
+    const bool may_pass = is_silent ? Clock::now() < heard + kSilenceMax
+                                    : code == Code::not_leader && renames.empty();
+    if (answer) renames.clear();
+    if (!answer && !may_pass) return answer.error();
   }
 }
 
@@ -142,7 +152,10 @@ Result<void> resize(const std::string& directory, const std::string& book, const
 Result<uint32_t> upgrade(const Config& config, const std::vector<std::string>& renames) {
   const auto file = arena::attach(config.create.directory, config.book, arena::Access::read_only,
                                   arena::Layouts::any);
-  if (file && (*file)->geometry().is_converted()) return arena::kFormatVersion;
+  if (file && (*file)->geometry().is_converted()) {
+    if (renames.empty()) return arena::kFormatVersion;
+    return base::bad_argument("--rename: " + config.book + " is converted already");
+  }
   if (file) {
     const auto converted = await_cluster_conversion(config.create.directory, config.book, renames);
     if (!converted) return converted.error();

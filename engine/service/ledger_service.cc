@@ -52,7 +52,7 @@ Error LedgerService::explain_conflict(const NamedRequest& request, Error error) 
   if (is_bare ? conflict_searches_left_ == 0 : error.reason != base::Reason::other_user_data)
     return error;
   conflict_searches_left_ -= is_bare;
-  const auto first = find_in_window(request.id());
+  const auto first = find_recent(request.id());
   if (!first || !first->payment.record_held) {
     if (is_bare && (first || first.error().code != Code::no_permission))
       error.detail =

@@ -11,7 +11,6 @@
 #include <casbook/client_requests.h>
 
 #include "book/file_block.h"
-#include "service/history/forgotten_payments.h"
 #include "service/history/history_query.h"
 #include "service/history/known_ids.h"
 #include "service/history/payment_finder.h"
@@ -69,9 +68,8 @@ struct StoredAnswer {
   Code refusal{};  // With neither of these two, the user may not read the payment.
   Position position{};
   int64_t time_ms = 0;
-  // Only a gateway tells these two.
-  uint64_t content = 0;  // only for a user who may read everything
-  bool is_in_window = false;
+  // Only a gateway tells this.
+  uint64_t content = 0;    // only for a user who may read everything
   book::PayerSlot slot{};  // as find_slot_of_id() returns it
 };
 
@@ -131,14 +129,14 @@ class LedgerService {
   virtual Result<std::vector<LeaseInfo>> leases() = 0;
   virtual Result<Settings> settings() = 0;
 
-  // Returns the ID's answer within the window, possibly without its record. Of a payment that the
-  // user may not read, it has only the ID.
+  // Returns the ID's answer, possibly without its record. Of a payment that the user
+  // may not read, it has only the ID.
   virtual api::Lookup<PaymentInfo> lookup(const PaymentId& id) = 0;
   // Returns an answer for each ID that is in use.
   virtual Result<std::vector<std::optional<StoredAnswer>>> find_answers(
       std::span<const PaymentId> ids) = 0;
   virtual Result<api::FoundPayment> find_payment(const api::PaymentSelector& selector) = 0;
-  Result<api::FoundPayment> find_in_window(const PaymentId& id) {
+  Result<api::FoundPayment> find_recent(const PaymentId& id) {
     return find_payment({.id = id, .is_recent = true});
   }
   virtual Result<PaymentReport> report_payment(const api::PaymentSelector& selector) = 0;
@@ -149,10 +147,10 @@ class LedgerService {
   virtual Result<void> read_statement(const AccountId& id, const AskedPeriod& period,
                                       const StatementSink& sink) = 0;
 
-  // The results of these two must not outlive the service.
-  virtual std::unique_ptr<PaidHistory> open_paid_history() = 0;
-  // Through a gateway, this one and the next three need a user who may read everything, and a
-  // deployment that is not sharded.
+  // Works like PaymentIds::may_lack_ids(). Through a gateway, it asks every group.
+  virtual Result<bool> may_lack_ids() = 0;
+  // The result must not outlive the service. Through a gateway, this call and the next three need a
+  // user who may read everything, and a deployment that is not sharded.
   virtual std::unique_ptr<KnownIds> open_known_ids() = 0;
   // Works like read_account(), but may return what find_account() has read.
   virtual Result<AccountReading> recall_account(Account account) = 0;

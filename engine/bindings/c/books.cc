@@ -30,7 +30,6 @@ CreateOptions options_of(const casbook_limits& limits, const char* directory) {
   set(options.mode, limits.mode);
   set(options.accounts, limits.accounts);
   set(options.payments, limits.payments);
-  set(options.window, limits.window_ms);
   set(options.leases, limits.leases);
   set(options.ledgers, limits.ledgers);
   set(options.sessions, limits.sessions);

@@ -78,8 +78,6 @@ using Requests = std::span<const RequestPtr>;
 struct Request {
   Request(AnyRequest request, std::chrono::milliseconds timeout, int64_t now_ns);
 
-  // `sent_ns` is when the attempt began, by the boot clock.
-  void add_doubt(int64_t sent_ns) { in_doubt_since_ns = in_doubt_since_ns.value_or(sent_ns); }
   // An attempt reads its stamp first, and is sent only if this is still false afterwards.
   bool is_abandoned() const { return has_ended.load_acquire(); }  // [request-ended]
 
@@ -92,7 +90,7 @@ struct Request {
 
   // These belong to the backend while an attempt runs, and to the queue otherwise.
   Attempt last;
-  std::optional<int64_t> in_doubt_since_ns;
+  bool is_in_doubt = false;  // An earlier attempt may have taken effect, or may yet.
   // While this is set, an attempt only ends the earlier ones, and sets `is_id_used`.
   std::optional<Error> refusal;
   bool is_id_used = false;

@@ -140,7 +140,7 @@ bool RequestQueue::try_settle_acquisition(const RequestPtr& request, int64_t now
   // A grant can outlast its TTL on its way through an outage.
   const bool has_expired = last.result.error().code == Code::lease_expired;
   if (has_expired) last.verdict = Verdict::repeat;
-  if (!std::exchange(request->in_doubt_since_ns, std::nullopt) && !has_expired) return false;
+  if (!std::exchange(request->is_in_doubt, false) && !has_expired) return false;
   if (base::mutated(base::Mutant::client_doubtful_grant_kept)) {
     request->holder.id += 2;
     return false;
@@ -255,7 +255,7 @@ Error RequestQueue::explain_timeout(const Request& request) {
   if (request.defect) return *request.defect;
   if (const RequestPtr step = request.step_.lock(); step && step->open_)
     return explain_timeout(*step);
-  const bool may_have_run = request.is_running_ || request.in_doubt_since_ns;
+  const bool may_have_run = request.is_running_ || request.is_in_doubt;
   const Error* const obstacle = request.obstacle_.get();
   if (obstacle &&
       (!may_have_run || is_read(request.asked) || obstacle->code == Code::outcome_unknown))

@@ -31,7 +31,7 @@ Resolved<AnyAnswer> give_up(const Request& request, const Error& error) {
 
 Ended resolve_ending(Request& request) {
   const Error refusal = *std::exchange(request.refusal, std::nullopt);
-  if (request.in_doubt_since_ns && base::mutated(base::Mutant::client_doubt_kept))
+  if (request.is_in_doubt && base::mutated(base::Mutant::client_doubt_kept))
     return unresolved(refusal);
   if (const auto& ended = request.last.result; !ended)
     return give_up(request, request.defect ? refusal : ended.error());
@@ -63,7 +63,7 @@ Attempt make_attempt(Result<AnyAnswer> result, Verdict verdict) {
 Ended resolve(Request& request) {
   auto& [result, verdict] = request.last;
   // Another change has come between the read of the account and the only attempt.
-  if (!result && result.error().code == Code::account_changed && !request.in_doubt_since_ns &&
+  if (!result && result.error().code == Code::account_changed && !request.is_in_doubt &&
       !request.command)
     verdict = Verdict::repeat;
   if (verdict == Verdict::repeat) {

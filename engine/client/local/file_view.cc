@@ -66,8 +66,7 @@ Result<LogRecord> FileView::fetch(const PaymentId& id, Position position) {
 
 Result<api::FoundPayment> FileView::search(const PaymentId& id) {
   const api::Core& core = *file_.core;
-  if (!log::is_journaled(core.store) && core.ids.age().peek_forgotten_horizon() == 0)
-    return Code::payment_missing;
+  if (!log::is_journaled(core.store) && !core.ids.may_lack_ids()) return Code::payment_missing;
   if (auto there = expect_history(); !there) return there.error();
   return api::DaemonHistory(core, search_time_).search(id);
 }

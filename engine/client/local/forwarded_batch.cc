@@ -11,10 +11,6 @@ bool is_single_payment(const book::Compound& request) {
   return !request.is_list && book::is_plain(request.terms_of(0));
 }
 
-std::chrono::milliseconds window_of(const AttachedFile& file) {
-  return std::chrono::milliseconds(file.core->mapping->geometry().window_ms);
-}
-
 // CachedNames takes no transfer whose receipt would have to be completed.
 Paid paid_of_kept(const Receipt& receipt) {
   return {receipt.position, receipt.time_ms, receipt.replayed};
@@ -92,16 +88,15 @@ void ForwardedBatch::add_alone(const RequestPtr& request, std::unique_ptr<LocalT
   ++resolved_count_;
 }
 
-int64_t ForwardedBatch::wait_ns_max() const {
-  return bounded_ns(std::min(kRoundTimeout, window_of(*file_) / 8));
+bool ForwardedBatch::has_expired(int64_t now_ns) const {
+  return now_ns >= opened_ns_ + bounded_ns(kRoundTimeout);
 }
 
 // The time for the leader's answer begins here. Otherwise a long queue would send each batch just
-// before its deadline, and none would be answered in time. See also check_window().
+// before its deadline, and none would be answered in time.
 void ForwardedBatch::submit(api::Caller& caller, int64_t now_ns) {
   CASBOOK_ASSERT(!call_);
-  const int64_t deadline_ns =
-      std::min(now_ns + bounded_ns(kRoundTimeout), opened_ns_ + bounded_ns(window_of(*file_) / 4));
+  const int64_t deadline_ns = now_ns + bounded_ns(kRoundTimeout);
   const api::CallOptions options{.deadline_ns = has_expired(now_ns) ? now_ns : deadline_ns,
                                  .needs_confirmation = is_confirmed_,
                                  .begun_after = log::durable_position(file_->core->store),
@@ -171,7 +166,7 @@ std::vector<RequestPtr> ForwardedBatch::finish_requests() {
   for (size_t i = 0; i < members_.size(); ++i) {
     if (!members_[i].request) continue;
     const auto read = [this, i](const api::ForwardedCall&) { return read_answer(i); };
-    finish_forwarded(*members_[i].request, {*call_, is_confirmed_, opened_boot_ns_}, read);
+    finish_forwarded(*members_[i].request, {*call_, is_confirmed_}, read);
     requests.push_back(members_[i].request);
   }
   return requests;

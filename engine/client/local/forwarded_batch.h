@@ -41,7 +41,7 @@ class ForwardedBatch {
   void add_alone(const RequestPtr& request, std::unique_ptr<LocalTransfer> transfer);
 
   // Returns whether it has waited for its turn for so long that it will fail without being sent.
-  bool has_expired(int64_t now_ns) const { return now_ns >= opened_ns_ + wait_ns_max(); }
+  bool has_expired(int64_t now_ns) const;
   void submit(api::Caller& caller, int64_t now_ns);
   // Precondition: it has been submitted.
   const api::ForwardedCall& call() const { return *call_; }
@@ -67,7 +67,6 @@ class ForwardedBatch {
     size_t copy_offset = 0;
   };
 
-  int64_t wait_ns_max() const;
   void write(const Payment& payment, const PaymentTerms& terms);
   void return_kept(Member& member, AttemptListener& listener) const;
   Result<AnyAnswer> read_answer(size_t index);
@@ -76,7 +75,6 @@ class ForwardedBatch {
   const Position stamp_;
   const bool is_confirmed_;
   const int64_t opened_ns_ = base::monotonic_ns();
-  const int64_t opened_boot_ns_ = base::boot_clock_ns();
   std::vector<Member> members_;
   size_t resolved_count_ = 0;  // of the members that have a LocalTransfer
   int64_t kept_deadline_ns_ = kNever;

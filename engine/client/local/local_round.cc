@@ -144,7 +144,7 @@ void finish_forwarded(Request& request, const ForwardedAttempt& attempt, const R
   if (attempt.call.was_repeated() && is_one_of<AcquireLease>(request.asked))
     request.last = {Code::outcome_unknown, Verdict::repeat};
   const Result<AnyAnswer>& result = request.last.result;
-  if (!result && result.error().code == Code::outcome_unknown) request.add_doubt(attempt.begun_ns);
+  if (!result && result.error().code == Code::outcome_unknown) request.is_in_doubt = true;
   if (outcome) request.awaited = *outcome;
   try_defer_refusal(attempt.is_current, request);
 }
@@ -155,8 +155,7 @@ LocalRound::LocalRound(const RoundContext& setting, api::Caller& caller,
       file_(*setting.file),
       caller_(caller),
       forwarder_(forwarder),
-      is_forwarded_(file_.must_forward()),
-      window_(file_.core->mapping->geometry().window_ms) {}
+      is_forwarded_(file_.must_forward()) {}
 
 std::chrono::milliseconds LocalRound::search_time(const Request& request) const {
   const bool may_search = setting_.step == Step::search || setting_.step == Step::statement;
@@ -173,7 +172,7 @@ void LocalRound::finish(Request& request, Result<AnyAnswer> result) {
 
 api::CallOptions LocalRound::forwarding_of(const Request& request) const {
   const auto* const claim = std::get_if<AcquireLease>(&request.asked);
-  return {.deadline_ns = api::deadline_after(std::min(kRoundTimeout, window_ / 4)),
+  return {.deadline_ns = api::deadline_after(kRoundTimeout),
           .needs_confirmation = setting_.is_current,
           .begun_after = log::durable_position(file_.core->store),
           .unchanged_since = request.unchanged_since,
@@ -192,7 +191,7 @@ void LocalRound::commit_here(Request& request, Commit commit) {
   if (!taken) return fail_attempt(request, taken.error());
   const auto stamp = api::stamp_session(*taken->pooled->session, {request.stamp});
   Result<AnyAnswer> result = commit(*taken->pooled->session);
-  if (result) request.add_doubt(begun_ns_);
+  if (result) request.is_in_doubt = true;
   finish(request, std::move(result));
 }
 
@@ -211,7 +210,7 @@ void LocalRound::await_forwarded() {
   for (const auto& [call, read, request] : std::exchange(forwarded_, {})) {
     if (!call->is_done()) setting_.backend.start(std::exchange(answered, {}));
     caller_.await(BookAccess::impl_of(file_.named), *call);
-    finish_forwarded(*request, {*call, setting_.is_current, begun_ns_}, read);
+    finish_forwarded(*request, {*call, setting_.is_current}, read);
     answered.push_back(request);
   }
   setting_.backend.start(answered);
@@ -225,9 +224,7 @@ void LocalRound::start_transfer(Request& request) {
   auto transfer = std::make_unique<LocalTransfer>(file_, request.asked);
   FileView view = make_view(request);
   const auto resolved = request.refusal ? Result<void>() : transfer->resolve(view);
-  if (auto in_time = check_window(request.in_doubt_since_ns, window_); !in_time)
-    fail_attempt(request, in_time.error());
-  else if (request.refusal)
+  if (request.refusal)
     end_attempts(request);
   else if (view.is_postponed())
     request.step = Step::search;
@@ -273,7 +270,7 @@ void LocalRound::start_change(Request& request) {
   const auto call = resolve_change(request.asked, view);
   if (!call) return finish(request, call.error());
   // Even the first attempt is conditional, because it may run after a later change.
-  if (!request.in_doubt_since_ns && find_changed_account(request.asked) &&
+  if (!request.is_in_doubt && find_changed_account(request.asked) &&
       !base::mutated(base::Mutant::client_change_unconditional))
     request.unchanged_since = request.stamp;
   if (!is_forwarded_)
@@ -292,7 +289,7 @@ void LocalRound::start_change(Request& request) {
 Result<AnyAnswer> LocalRound::adopt(const AcquireLease& asked, Request& request,
                                     const Result<Grant>& grant) {
   if (!grant) return grant.error();
-  request.add_doubt(begun_ns_);
+  request.is_in_doubt = true;
   setting_.attached.keep_renewer(setting_.file);
   const LossSignal signal;
   auto handle = LeaseHandleAccess::adopt(
@@ -346,7 +343,7 @@ void LocalRound::start(const ReleaseLease&, Request& request) {
     const Code code = released ? Code{} : released.error().code;
     const bool was_gone = code == Code::lease_missing || code == Code::lease_superseded;
     if (released || was_gone || code == Code::outcome_unknown)
-      lease.note_release(!was_gone || request.in_doubt_since_ns);
+      lease.note_release(!was_gone || request.is_in_doubt);
     return was_gone ? AnyAnswer(Done{}) : as_done(released);
   });
 }

@@ -40,7 +40,6 @@ void fail_attempt(Request& request, const Error& error);
 struct ForwardedAttempt {
   const api::ForwardedCall& call;  // It is done.
   bool is_current;                 // as in its round
-  int64_t begun_ns;                // by the boot clock
 };
 using ReadAnswer = std::function<Result<AnyAnswer>(const api::ForwardedCall&)>;
 // Does the same for an attempt that the leader has made. It calls `read` if there is an answer.
@@ -97,7 +96,6 @@ class LocalRound {
   TransferForwarder& forwarder_;
   const bool is_forwarded_;
   const int64_t begun_ns_ = base::boot_clock_ns();
-  const std::chrono::milliseconds window_;
   std::vector<Forwarded> forwarded_;
   std::unique_ptr<LocalTransfer> to_forward_;  // of the attempt that has just been started
   api::FetchedPayments fetched_;

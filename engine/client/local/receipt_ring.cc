@@ -7,7 +7,7 @@ namespace casbook::client {
 RequestPtr PendingReceipt::make_request(AnyRequest asked, AnyAnswer answer, FilePtr file) const {
   auto request = std::make_shared<Request>(std::move(asked), timeout, began_ns);
   request->last = {std::move(answer)};
-  request->add_doubt(base::boot_clock_ns() - (base::monotonic_ns() - began_ns));
+  request->is_in_doubt = true;
   request->step = Step::level;
   request->file = std::move(file);
   request->awaited = awaited;

@@ -59,8 +59,7 @@ void RemoteAttempts::ask(const RequestPtr& request, GatewayRequest&& command, Pr
   auto done = [this, request, proceed](GatewayReply& reply) {
     reply.value ? proceed(request, reply) : finish(request, read_failure(*request, reply));
   };
-  router_.send({std::move(command), std::move(done), &request->has_ended,
-                transfers_of(request->asked).empty() ? std::nullopt : request->in_doubt_since_ns});
+  router_.send({std::move(command), std::move(done), &request->has_ended});
 }
 
 void RemoteAttempts::start(const RequestPtr& request) {
@@ -124,10 +123,10 @@ void RemoteAttempts::read_ledgers(const RequestPtr& request, const std::string& 
 // Even the first attempt names the account's position, because it may arrive after a later change.
 void RemoteAttempts::change_account(const RequestPtr& request, const std::string& account) {
   const uint32_t slot = slot_of(checked_account(account));
-  const bool has_position = request->in_doubt_since_ns || request->command;
+  const bool has_position = request->is_in_doubt || request->command;
   if (!has_position) request->group = router_.identify_group(slot);
   const bool is_unsafe = request->unchanged_since ? request->group != router_.identify_group(slot)
-                                                  : request->in_doubt_since_ns.has_value();
+                                                  : request->is_in_doubt;
   if (is_unsafe)
     return finish(request, {base::error_of(Code::outcome_unknown,
                                            "another attempt could overwrite a later change"),
@@ -158,7 +157,7 @@ void RemoteAttempts::end_attempts(const RequestPtr& request) {
 Attempt RemoteAttempts::read_failure(Request& request, const GatewayReply& reply) {
   Error error = reply.value.error();
   if (reply.is_in_doubt && !request.refusal) {
-    request.add_doubt(reply.sent_ns);
+    request.is_in_doubt = true;
     note_release(request, true);
   }
   if (reply.verdict != Verdict::answered) return {error, reply.verdict};
@@ -185,7 +184,7 @@ Attempt RemoteAttempts::read_success(Request& request, GatewayReply& reply) {
       read_reply(reply.value, [&](ReplyPart all) { return read_answer(request.asked, all); });
   if (request.command) request.command->reply = std::move(*reply.value);
   if (answer) return {std::move(answer)};
-  if (!is_read(request.asked)) request.add_doubt(reply.sent_ns);
+  if (!is_read(request.asked)) request.is_in_doubt = true;
   return {answer.error(), Verdict::failed};
 }
 
@@ -193,7 +192,7 @@ Attempt RemoteAttempts::read_grant(Request& request, const GatewayReply& reply) 
   CASBOOK_ASSERT(backend_ != nullptr);
   const auto& claim = std::get<AcquireLease>(request.asked);
   if (reply.value->type == RespValue::Type::nil) return {Code::lease_held};
-  request.add_doubt(reply.sent_ns);
+  request.is_in_doubt = true;
   auto fence =
       read_reply(reply.value, [&](ReplyPart token) { return read_fence(claim.name, token); });
   if (!fence) return {fence.error(), Verdict::failed};

@@ -52,7 +52,7 @@ std::vector<Result<RespValue>> GatewayClient::run(Requests requests) {
     if (!request.last.result) replies[i] = request.last.result.error();
     const Ended ended = resolve(request);
     if (!ended) return false;
-    const bool is_in_doubt = request.in_doubt_since_ns.has_value();
+    const bool is_in_doubt = request.is_in_doubt;
     if (*ended)
       replies[i] = std::move(request.command->reply);
     else if (ended->resolution == Resolution::declined ||
@@ -68,19 +68,19 @@ std::vector<Result<RespValue>> GatewayClient::run(Requests requests) {
          for (size_t left = open.size(); left != 0;) left -= attempts_.advance(kNever).size();
          std::erase_if(open, try_end);
        }))
-    replies[i] = give_up(replies[i].error(), requests[i]->in_doubt_since_ns.has_value());
+    replies[i] = give_up(replies[i].error(), requests[i]->is_in_doubt);
   return replies;
 }
 
 std::vector<Result<RespValue>> GatewayClient::call_all(std::span<const GatewayRequest> commands) {
   std::vector<Result<RespValue>> replies(commands.size(), Code::outcome_unknown);
   std::vector<Verdict> verdicts(commands.size());
-  std::vector<std::optional<int64_t>> doubts(commands.size());
+  std::vector<bool> doubts(commands.size());
   const auto round = [&](std::vector<size_t>& open) {
     size_t left = open.size();
     for (const size_t i : open) {
       const auto take = [&, i](GatewayReply& reply) {
-        if (reply.is_in_doubt && !doubts[i]) doubts[i] = reply.sent_ns;
+        if (reply.is_in_doubt) doubts[i] = true;
         const bool is_down =
             commands[i].is_optional && reply.sent_ns == 0 && reply.verdict == Verdict::repeat;
         replies[i] = is_down ? base::error_of(Code::group_unavailable, reply.value.error().detail)
@@ -88,7 +88,7 @@ std::vector<Result<RespValue>> GatewayClient::call_all(std::span<const GatewayRe
         verdicts[i] = is_down ? Verdict::answered : reply.verdict;
         --left;
       };
-      router().send({commands[i], take, nullptr, doubts[i]});
+      router().send({commands[i], take});
     }
     while (left != 0) router().advance(kNever);
     bool follows_repeat = false;
@@ -101,14 +101,14 @@ std::vector<Result<RespValue>> GatewayClient::call_all(std::span<const GatewayRe
         return false;
       if (verdicts[i] == Verdict::failed ||
           (doubts[i] && base::proof_of(error.code) == base::Proof::nothing))
-        replies[i] = fail(error, doubts[i].has_value());
+        replies[i] = fail(error, doubts[i]);
       return true;
     });
   };
   for (const size_t i : repeat(commands.size(), round))
     replies[i] = commands[i].is_optional
                      ? base::error_of(Code::group_unavailable, replies[i].error().detail)
-                     : give_up(replies[i].error(), doubts[i].has_value());
+                     : give_up(replies[i].error(), doubts[i]);
   return replies;
 }
 

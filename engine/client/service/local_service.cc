@@ -220,7 +220,6 @@ Result<std::vector<std::optional<service::StoredAnswer>>> LocalService::find_ans
                                                            answer->position,
                                                            answer->time_ms,
                                                            0,
-                                                           false,
                                                            *slot}
                                    : service::StoredAnswer{.slot = kSlotCount};
   }
@@ -236,9 +235,7 @@ Result<api::FoundPayment> LocalService::find_payment(const api::PaymentSelector&
   return finder_.find(add_payer(selector));
 }
 
-std::unique_ptr<service::PaidHistory> LocalService::open_paid_history() {
-  return service::open_forgotten_payments(BookAccess::core_of(book_));
-}
+Result<bool> LocalService::may_lack_ids() { return BookAccess::core_of(book_)->ids.may_lack_ids(); }
 
 std::unique_ptr<service::KnownIds> LocalService::open_known_ids() {
   return std::make_unique<service::LocalKnownIds>(BookAccess::core_of(book_));

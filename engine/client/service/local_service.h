@@ -36,7 +36,7 @@ class LocalService final : public service::LedgerService {
       std::span<const PaymentId> ids) override;
   Result<api::FoundPayment> find_payment(const api::PaymentSelector& selector) override;
   Result<service::PaymentReport> report_payment(const api::PaymentSelector& selector) override;
-  std::unique_ptr<service::PaidHistory> open_paid_history() override;
+  Result<bool> may_lack_ids() override;
   std::unique_ptr<service::KnownIds> open_known_ids() override;
   Result<service::AccountReading> recall_account(Account account) override;
   Result<void> search_payments(const service::PaymentQuery& query,

@@ -17,7 +17,6 @@ std::optional<service::StoredAnswer> read_id_answer(const ReplyPart& reply) {
                                reply["position"].position(),
                                reply["time_ms"].time_ms(),
                                reply["content"].number(),
-                               reply["in_window"].flag(),
                                read_slot(reply)};
 }
 
@@ -38,8 +37,6 @@ service::PaymentReport read_payment_report(const ReplyPart& reply, AccountDirect
   if (const std::string& why = reply["record_missing"].text(); !why.empty())
     found.record_error = {
         .code = Code::past_missing, .detail = why, .reason = base::Reason::verbatim};
-  if (!reply["refused_later"].is_nil())
-    found.refused_later = directory.read_payment_details(reply["refused_later"]);
   for (const ReplyPart& guard : reply["leases"].items(kPaymentGuardsMax * kLinkedPostingsMax)) {
     found.guards.push_back({.token = guard.at(1).position()});
     const std::string& name = guard.at(0).text();

@@ -14,8 +14,7 @@ service::KnownId read_known_id(const ReplyPart& reply) {
           .content = reply["content"].number(),
           .position = reply["position"].position(),
           .time_ms = reply["time_ms"].time_ms(),
-          .is_executed = reply["executed"].flag(),
-          .is_in_window = reply["in_window"].flag()};
+          .is_executed = reply["executed"].flag()};
 }
 
 Error no_sharded_record() {
@@ -32,8 +31,7 @@ class RemoteKnownIds final : public service::KnownIds {
     for (size_t i = 0; answers && i < ids.size(); ++i) {
       std::optional<service::KnownId>& known = looked_up_[ids[i].value.canonical().text()];
       if (const auto& answer = (*answers)[i])
-        known = {ids[i],          answer->content,  answer->position,
-                 answer->time_ms, answer->executed, answer->is_in_window};
+        known = {ids[i], answer->content, answer->position, answer->time_ms, answer->executed};
     }
   }
 
@@ -124,8 +122,7 @@ class RemoteKnownIds final : public service::KnownIds {
       const auto next = read_reply(reply, [&](ReplyPart page) {
         for (const ReplyPart& part : page["payments"].items())
           payments.push_back(book_.directory().read_payment_details(part));
-        if (page["gap_lsn"].number() > gap.last_lsn)
-          gap = {page["gap_lsn"].number(), page["gap_in_archive"].flag()};
+        gap.last_lsn = std::max(gap.last_lsn, page["gap_lsn"].number());
         return read_next_position(page, cursor);
       });
       if (!next) return next.error();
@@ -147,6 +144,14 @@ class RemoteKnownIds final : public service::KnownIds {
 };
 
 }  // namespace
+
+Result<bool> RemoteService::may_lack_ids() {
+  for (const auto& reply : ask_groups({{"CASBOOK.BOOK"}})) {
+    auto lacks = read_reply(reply, [](ReplyPart facts) { return facts["may_lack_ids"].flag(); });
+    if (!lacks || *lacks) return lacks;
+  }
+  return false;
+}
 
 std::unique_ptr<service::KnownIds> RemoteService::open_known_ids() {
   CASBOOK_ASSERT(reads_all() && !is_sharded());

@@ -80,7 +80,7 @@ Result<Account> RemoteService::find_routing_account(const service::NamedRequest&
   };
   auto account = is_refund ? find_payee() : find_holder();
   if (!account && request.has_own_id()) {
-    const auto first = find_in_window(request.id());
+    const auto first = find_recent(request.id());
     if (api::Lookup(first).is_unknown()) return first.error();
     if (const auto debited = find_party(first, Side::debit)) account = debited;
   }
@@ -119,7 +119,7 @@ Receipt RemoteService::read_receipt(const ReplyPart& reply) {
 
 void RemoteService::read_balances(const ReplyPart& balances, const service::NamedRequest& request,
                                   Receipt& into) {
-  const auto made = request.postings.empty() ? find_in_window(request.id()) : Code::payment_missing;
+  const auto made = request.postings.empty() ? find_recent(request.id()) : Code::payment_missing;
   const auto postings =
       made ? book::postings_of(made->payment) : book::postings_of(request.payment);
   into.balances_known = !balances.is_nil() && !postings.empty();

@@ -35,7 +35,7 @@ class RemoteService final : public service::LedgerService {
       std::span<const PaymentId> ids) override;
   Result<api::FoundPayment> find_payment(const api::PaymentSelector& selector) override;
   Result<service::PaymentReport> report_payment(const api::PaymentSelector& selector) override;
-  std::unique_ptr<service::PaidHistory> open_paid_history() override;
+  Result<bool> may_lack_ids() override;
   std::unique_ptr<service::KnownIds> open_known_ids() override;
   Result<service::AccountReading> recall_account(Account account) override;
   Payment with_book_handles(const Payment& payment) const override;
@@ -67,7 +67,7 @@ class RemoteService final : public service::LedgerService {
   bool is_sharded() const override { return facts_.is_sharded; }
   std::string best_level() const { return level_name(facts_.best_level); }
   bool reads_all() const { return facts_.reads_all; }
-  // Makes lookups fail while a group is down, because its history may show that a row was paid.
+  // Makes lookups fail while a group is down, because its IDs may show that a row was paid.
   void require_all_groups() { needs_all_groups_ = true; }
   // Returns whether the gateways have begun to serve another book, as after a restore.
   bool has_been_replaced();

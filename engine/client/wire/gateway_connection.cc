@@ -52,18 +52,6 @@ Error explain_refused_identity(const Error& refusal) {
 
 }  // namespace
 
-Result<void> check_window(std::optional<int64_t> in_doubt_since_ns,
-                          std::chrono::milliseconds window) {
-  if (!in_doubt_since_ns ||
-      (base::boot_clock_ns() - *in_doubt_since_ns) / base::kNsPerMs <= window.count() / 2)
-    return {};
-  return Error{.code = Code::outcome_unknown,
-               .detail =
-                   "there was no definite answer within half the book's window, and a later "
-                   "attempt could pay twice. Look the ID up first",
-               .reason = base::Reason::retry_useless};
-}
-
 GatewayConnection::GatewayConnection(arena::OsFile socket, GatewayPtr gateway,
                                      const GatewayUrl& url, LoginOptions options)
     : gateway_(std::move(gateway)),
@@ -160,8 +148,6 @@ Result<void> GatewayConnection::take_own_reply(const std::string& command, RespV
   }
   if (command != "CASBOOK.IDENTITY") return {};
   const auto book = read_reply(reply, [this](ReplyPart identity) {
-    const uint64_t window_ms = std::min<uint64_t>(identity["window_ms"].number(), INT64_MAX);
-    login_.window = std::chrono::milliseconds(window_ms);
     stamp_ = std::max(identity["position"].position(), Position{1});
     login_.served_since_ns =
         base::boot_clock_ns() - identity["served_ms"].integer(0, int64_t{1} << 42) * base::kNsPerMs;

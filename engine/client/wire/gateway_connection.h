@@ -27,7 +27,6 @@ struct LoginOptions {
 struct Login {
   std::optional<uint64_t> book;
   int64_t served_since_ns = 0;  // by the boot clock
-  std::chrono::milliseconds window{};
   LogOutline log;
   std::optional<RespValue> facts;  // The reply to CASBOOK.BOOK, which ends the login.
 };

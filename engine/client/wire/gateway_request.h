@@ -48,15 +48,9 @@ struct GatewayCall {
   std::function<void(GatewayReply&)> done{};
   // Once this is set, the request is not sent, and its wait is cancelled. `done` keeps it alive.
   const base::PrivateAtomic<bool>* has_ended = nullptr;
-  std::optional<int64_t> in_doubt_since_ns{};
   int64_t sent_ns = 0;
 
   bool is_abandoned() const { return has_ended && has_ended->load_acquire(); }  // [request-ended]
 };
-
-// Returns outcome_unknown if the book may forget the ID of an attempt that was sent at that time of
-// the boot clock before the next attempt arrives.
-Result<void> check_window(std::optional<int64_t> in_doubt_since_ns,
-                          std::chrono::milliseconds window);
 
 }  // namespace casbook::client

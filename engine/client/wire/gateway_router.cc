@@ -59,9 +59,6 @@ void GatewayRouter::send_queued(const GroupPtr& group, Lane lane) {
     if (!connection->has_room(next.request)) break;
     if (next.is_abandoned())
       ended_.emplace_back(std::move(next.done), GatewayReply{Code::wait_cancelled});
-    else if (auto in_time = check_window(next.in_doubt_since_ns, connection->login().window);
-             !in_time)
-      ended_.emplace_back(std::move(next.done), GatewayReply{in_time.error(), Verdict::failed});
     else if (next.request.words.empty())
       ended_.emplace_back(std::move(next.done), GatewayReply{RespValue{}, Verdict::answered});
     else

@@ -113,11 +113,9 @@ class Forecaster {
     return true;
   }
 
-  Result<void> check_request(const book::Compound& request) const {
+  static Result<void> check_request(const book::Compound& request) {
     const bool is_single = !request.is_list && book::is_plain(request.terms_of(0));
-    auto sound =
-        is_single ? book::check_single(request.payments[0]) : book::check_compound(request);
-    return sound ? source_->check_format(request) : sound;
+    return is_single ? book::check_single(request.payments[0]) : book::check_compound(request);
   }
 
   // Returns what the id was answered with, by the book or further up in the file.

@@ -13,7 +13,7 @@ std::string posting_key(const PaymentId& id, uint32_t posting) {
   return key_of(id) + '\n' + std::to_string(posting);
 }
 
-// The position tells a payment of the book from a row that uses its id again after the window.
+// The position tells a payment of the book from a row with its id, if the book lacks that id.
 std::string sum_key(const PaymentInfo& original, uint32_t posting) {
   return posting_key(original.id, posting) + '\n' + std::to_string(original.position.value);
 }

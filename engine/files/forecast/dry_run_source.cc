@@ -110,8 +110,7 @@ Result<Receipt> DryRunSource::answer_again(const book::SentPayment& sent,
   if (answer.content == sent.content)
     return repeat_refusal(static_cast<Code>(answer.code), sent.payment);
   Error conflict{.code = Code::payment_conflict};
-  if (const auto first = book_.find_in_window(sent.payment.id());
-      first && first->payment.record_held)
+  if (const auto first = book_.find_recent(sent.payment.id()); first && first->payment.record_held)
     conflict = book::describe_conflict(sent, first->payment);
   return conflict;
 }

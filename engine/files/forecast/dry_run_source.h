@@ -37,8 +37,7 @@ class DryRunSource {
                                                             const book::HoldCell& hold);
   virtual Result<Receipt> answer_again(const book::SentPayment& sent, const book::IdAnswer& answer);
 
-  // The defaults of the remaining calls describe a book of the current format that is not sharded.
-  virtual Result<void> check_format(const book::Compound&) { return {}; }
+  // The defaults of the remaining calls describe a book that is not sharded.
   virtual bool is_placed() const { return false; }
   virtual void name_absent_accounts(service::NamedRequest&) {}
   virtual Result<void> admit(const Payment&) { return {}; }

@@ -1,7 +1,6 @@
 // The DryRunSource of a book on this host, which reads the book's own tables.
 #include "api/book_impl.h"
 #include "book/accounts/accounts.h"
-#include "book/ids/long_ids.h"
 #include "book/pay/pay.h"
 #include "book/pay/refunded_sums.h"
 #include "files/forecast/dry_run_source.h"
@@ -69,17 +68,6 @@ class LocalDryRunSource final : public DryRunSource {
     if (auto comparable = slots_.check_comparable(sent.payment, answer); !comparable)
       return comparable.error();
     return book::answer_again(core_->store, core_->tables, sent, answer);
-  }
-
-  Result<void> check_format(const book::Compound& request) override {
-    const bool is_single = !request.is_list && book::is_plain(request.terms_of(0));
-    Result<void> sound;
-    if (const auto feature = book::find_later_feature(request))
-      sound = book::check_feature(core_->store, core_->tables, *feature);
-    if (!sound || core_->store.has_later_room()) return sound;
-    if (!is_single) return book::needs_upgrade("holds, refunds and linked payments");
-    if (!request.payments[0].reference().empty()) return book::needs_upgrade("references");
-    return {};
   }
 
   bool is_placed() const override { return slots_.is_placed(); }

@@ -7,7 +7,6 @@
 #include "base/quote.h"
 #include "files/forecast/apply_check.h"
 #include "files/formats/table_reader.h"
-#include "files/matching/paid_before.h"
 #include "files/plan/id_uses.h"
 #include "support/notices.h"
 
@@ -25,7 +24,7 @@ Error name_account(Error error, const ImportedAccount& account) {
   return error;
 }
 
-// Returns for each step whether the book has an answer under its ID, or has forgotten one.
+// Returns for each step whether the book has an answer under its ID.
 Result<std::vector<bool>> find_answered_steps(const Plan& stage, service::LedgerService& book) {
   std::vector<bool> is_answered;
   std::vector<PaymentId> ids;
@@ -38,7 +37,7 @@ Result<std::vector<bool>> find_answered_steps(const Plan& stage, service::Ledger
     return {};
   };
   auto read = read_steps(stage, [&](const Step& step) {
-    is_answered.push_back(is_paid_before(step));
+    is_answered.push_back(false);
     ids.push_back(*PaymentId::parse(step.rows[0].own_id(stage.form.header)));
     return ids.size() < kIdsInQuery ? Result<void>() : look_up();
   });
@@ -88,15 +87,13 @@ Result<void> ImportRun::read_accounts(service::LedgerService& book) {
 Result<void> ImportRun::compare_stage(service::LedgerService& book, size_t stage, bool has_begun) {
   Plan& plan = plan_.stages[stage];
   if (plan.rows == 0) return {};
-  if (has_begun)
-    if (auto checked = reject_paid_before(plan, book); !checked) return checked;
   const auto is_answered = find_answered_steps(plan, book);
   if (!is_answered) return is_answered.error();
   unpaid_steps_ += std::ranges::count(*is_answered, false);
   Result<void> sound;
   const auto note = [&](uint64_t place, const Step& step, const Error* why) {
     const bool is_paid = (*is_answered)[place];
-    if (sound && is_paid && why && !is_paid_before(step))
+    if (sound && is_paid && why)
       sound = refuse_step(stage, step.rows[0].line,
                           "the book has another answer under the payment ID " +
                               base::quoted(step.rows[0].own_id(plan.form.header)) + " (" +
@@ -201,7 +198,8 @@ Result<uint64_t> ImportRun::compare(service::LedgerService& book) {
   if (done) done = expect_no_other_openings(book);
   if (!done) return done.error();
   const bool is_repeated = std::ranges::any_of(progress_, &Progress::has_paid_step);
-  const bool may_have_forgotten = std::ranges::any_of(plan_.stages, &Plan::lacks_history);
+  const auto may_lack_ids = book.may_lack_ids();
+  if (!may_lack_ids) return may_lack_ids.error();
   for (size_t i = 0; i < accounts_.size(); ++i) {
     const Progress& progress = progress_[i];
     if (!progress.exists) continue;
@@ -210,7 +208,7 @@ Result<uint64_t> ImportRun::compare(service::LedgerService& book) {
     if (auto right = expect_right_outcome(i); !right) return right.error();
     if (progress.has_money && !is_repeated && !progress.has_final_balance)
       return refuse_account(accounts_[i], "exists, and has money that is not from this import");
-    if (progress.has_unpaid_step && may_have_forgotten && accounts_[i].line != 0)
+    if (progress.has_unpaid_step && *may_lack_ids && accounts_[i].line != 0)
       return refuse_account(accounts_[i], "exists, and the book may have forgotten its import");
   }
   done = expect_no_other_import(book);

@@ -137,9 +137,7 @@ class OlderMatcher {
       return true;
     });
     if (!gap) history_ = gap.error();
-    // A book that keeps no archive has only its IDs to go by, which is enough for a whole file.
-    if (gap && gap->last_lsn != 0 && (gap->is_in_archive || header_.is_of_rejects))
-      history_ = Code::past_missing;
+    if (gap && gap->last_lsn != 0) history_ = Code::past_missing;
   }
 
   bool is_of_file(const service::KnownId& known) const {
@@ -221,7 +219,7 @@ class OlderMatcher {
 
   // With the payee and amount of a row, it may be that transfer from another account.
   bool is_of_other_sender(const service::KnownId& answer) const {
-    const auto found = is_batch() ? Code::payment_missing : search_.book.find_in_window(answer.id);
+    const auto found = is_batch() ? Code::payment_missing : search_.book.find_recent(answer.id);
     if (!found || !found->payment.record_held) return false;
     const Posting& credit = found->payment.postings[1];
     if (!search_.is_new_message && credits_.contains({credit.account.index, credit.amount}))
@@ -237,7 +235,7 @@ class OlderMatcher {
       if (is_own(answer) && !is_of_other_sender(answer))
         return refuse_changed_file(input_.entry, answer.id.value.text(),
                                    std::ranges::count_if(left, is_own));
-      if (search_.is_new_message || !answer.is_in_window) continue;
+      if (search_.is_new_message) continue;
       // A payment without a key may be of this message or of another.
       const auto twin = find_form(answer, [&](const PlannedRow& row) {
         return service::may_be_hashed_id(answer.id) ||

@@ -253,8 +253,7 @@ class PaidRows {
     if (header_.has_transfer_keys() && !row.omits_key) return;
     const std::string paid = "the ID " + base::quoted(row.own_id(header_)) + " has paid an order" +
                              (use.time_ms == 0 ? "" : " at " + format_time(use.time_ms));
-    // One that is still not due may have been paid early. From a rejects file, it could be paid
-    // again after the window.
+    // One that is still not due may have been paid early. It must not be listed as unpaid.
     if (use.time_ms != 0 && is_due_after(row, use.time_ms) &&
         !is_due_after(row, base::wall_clock_ms()))
       return reject_as_other_day(step, paid);

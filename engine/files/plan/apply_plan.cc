@@ -110,8 +110,8 @@ class Planner {
     return {};
   }
 
-  // A book pays an id again after its window, and exports both payments. This book would replay
-  // the second one or refuse it.
+  // A book may have paid an id twice before its conversion, and exports both payments. This book
+  // would replay the second one or refuse it.
   Result<void> expect_one_use(const service::NamedRequest& order, const PlannedRow& row) {
     if (!header_.is_export || !order.has_own_id()) return {};
     uint64_t commit = 0;

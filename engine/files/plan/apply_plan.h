@@ -42,14 +42,12 @@ struct Plan {
   std::unordered_map<ExternalId, uint32_t, HashOfId> new_account_places;
   Spool steps;                   // in file order
   uint64_t rows = 0;
-  bool lacks_history = false;
+  bool may_have_lost_ids = false;  // see matching/lost_ids.h
   uint64_t bare_void_line = 0;  // of a void that has no ID of its own
   std::vector<bool> is_new;  // for each step: it was unpaid when compare_paid_rows() looked
   // For each step: its own file has paid it as it is, so it need not be sent.
   std::vector<bool> is_replay;
   Position replayed_until{};
-  uint64_t rows_paid_before = 0;  // see matching/paid_before.h
-  std::string first_paid_before;
   std::vector<std::string> warnings;          // a few, for stderr
   std::optional<DoubtfulEnd> doubtful_end;
   Doubts doubts;

@@ -154,7 +154,7 @@ Result<uint32_t> RowJudge::read(PlannedRow& row, service::NamedRequest& order) {
   const bool has_id = done || !batch_ids_;
   if (done) done = due_rows_.check_dates(*due, ignores_dates_ ? "" : row.time);
   if (done) return postings;
-  // A row that is paid must not be listed as unpaid: it could be paid again after the window.
+  // A row that is paid must not be listed as unpaid, or its user may order it again.
   const auto is_replay = has_id ? is_paid(order) : false;
   if (!is_replay) return is_replay.error();
   if (*is_replay) return postings;

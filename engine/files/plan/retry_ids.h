@@ -3,9 +3,8 @@
 // Each ID has exactly one retry ID, so any number of runs pays a row at most once:
 //
 //  1. A row is first sent under its retry ID only if its own ID is refused, and so cannot be paid.
-//  2. Every run looks for the retry ID before it sends a row, in the book and in the history
-//     (paid_before.h). The book may have forgotten the refusal, and would then pay the row's own
-//     ID.
+//  2. Every run looks for the retry ID before it sends a row. A book that lacks the refusal would
+//     otherwise pay the row's own ID.
 //  3. Files always have the row's own ID, so no run retries a retry ID. An export has it beside the
 //     retry ID, because a book that lacks the refusal, as after a restore, may have paid under it.
 //     Otherwise the exported row keeps the retry ID, which is the one that others know it by.

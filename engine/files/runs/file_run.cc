@@ -8,7 +8,7 @@
 #include "base/random_word.h"
 #include "files/formats/pain.h"
 #include "files/matching/equal_orders.h"
-#include "files/matching/paid_before.h"
+#include "files/matching/lost_ids.h"
 #include "files/matching/reused_ids.h"
 #include "files/plan/account_names.h"
 #include "files/plan/batch_ids.h"
@@ -286,8 +286,8 @@ Result<void> FileRun::find_replays(service::LedgerService& book) {
 
 Result<void> FileRun::check_table(service::LedgerService& book) {
   if (!is_table_ || !has_records_) return {};
-  if (is_recorded_ && plan_.lacks_history)
-    if (auto checked = reject_forgotten_rows(book); !checked) return checked;
+  if (is_recorded_ && plan_.may_have_lost_ids)
+    if (auto checked = reject_paid_rows(book); !checked) return checked;
   if (plan_.form.header.is_of_rejects) return reject_withdrawn_rows(plan_, book);
   if (!is_recorded_) return {};
   auto keys = find_withdrawn_keys(plan_, book, parts_[0].file.entry);
@@ -328,23 +328,35 @@ Result<void> FileRun::compare_orders(service::LedgerService& book,
   return find_equal_orders(plan_, book, search);
 }
 
-// Takes the place of a missing history, for the rows that the last table of this name has paid.
-Result<void> FileRun::reject_forgotten_rows(service::LedgerService& book) {
-  const auto file = FileRecords(book).read_file(parts_[0].previous);
-  if (!file) return file.error();
+// Takes the place of lost IDs, for the rows that the last table of this name has paid. A rejects
+// file is also compared with the table that it is named after.
+Result<void> FileRun::reject_paid_rows(service::LedgerService& book) {
+  constexpr std::string_view kRejectsSuffix = ".rejects.csv";
+  FileRecords records(book);
+  std::vector<FileEntry> tables{parts_[0].previous};
+  for (std::string name = name_; name.ends_with(kRejectsSuffix);) {
+    name.resize(name.size() - kRejectsSuffix.size());
+    const auto table = records.find_last_entry(tag_of_table(name));
+    if (!table) return table.error();
+    tables.push_back(*table);
+  }
   const auto identify = [](const FileHeader& header, const PlannedRow& row) {
     return hash_texts({row.own_id(header)}, row.hash_payment(header));
   };
-  std::unordered_map<uint64_t, const OrderState*> paid;
-  for (const Order& order : file->orders)
-    if (order.state.status == Status::paid)
-      paid[identify(file->entry.header, order.step().rows[0])] = &order.state;
+  std::unordered_map<uint64_t, OrderState> paid;
+  for (const FileEntry& table : tables) {
+    const auto file = records.read_file(table);
+    if (!file) return file.error();
+    for (const Order& order : file->orders)
+      if (order.state.status == Status::paid)
+        paid[identify(file->entry.header, order.step().rows[0])] = order.state;
+  }
   return rewrite_steps(plan_, [&](Step& step) {
     const auto found = paid.find(identify(plan_.form.header, step.rows[0]));
     if (step.is_rejected() || found == paid.end()) return;
-    const std::string id = find_payment_id(plan_.form.header, step.rows[0], *found->second);
-    if (!book.lookup(*PaymentId::parse(id)).is_found())
-      note_paid_before(plan_, step, "payment " + base::quoted(id) + " was paid");
+    const std::string id = find_payment_id(plan_.form.header, step.rows[0], found->second);
+    const auto use = book.lookup(*PaymentId::parse(id));
+    if (!use.is_found() || !use->executed) reject_as_paid(step, id);
   });
 }
 

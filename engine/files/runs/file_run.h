@@ -19,7 +19,7 @@ class FileRun {
 
   // Gives each step the ID of its order. Without options, it neither compares nor records the file.
   Result<void> match(service::LedgerService& book, const std::optional<MatchOptions>& options);
-  // Rejects the rows of a table that the record has as withdrawn, or as paid before the window.
+  // Rejects the rows of a table that the record has as withdrawn, or as paid under a lost ID.
   Result<void> check_table(service::LedgerService& book);
   // Doubts the rows that may be skipped or paid twice. `repeated` has the values of --repeats.
   // Precondition: the steps have their retry IDs.
@@ -48,7 +48,7 @@ class FileRun {
   Result<void> split();
   Result<void> find_version(service::LedgerService& book, Part& part, bool is_new_message);
   Result<void> find_replays(service::LedgerService& book);
-  Result<void> reject_forgotten_rows(service::LedgerService& book);
+  Result<void> reject_paid_rows(service::LedgerService& book);
   void note_step(uint64_t place, const Step& step, const Error* why);
   Result<void> append(service::LedgerService& book, bool is_end);
 

@@ -5,8 +5,8 @@
 #include "base/quote.h"
 #include "book/ids/retry_id.h"
 #include "files/formats/pain.h"
+#include "files/matching/lost_ids.h"
 #include "files/matching/older_payments.h"
-#include "files/matching/paid_before.h"
 #include "files/runs/table_corrections.h"
 #include "service/history/file_payment_ids.h"
 
@@ -68,12 +68,7 @@ class OrderMatcher {
         ids_(book.open_known_ids()) {}
 
   Result<void> run(const OlderFiles& older, bool may_be_unrecorded) {
-    for (Order& order : file_.orders) {
-      add_keys(order);
-      if (options_.pays_forgotten && order.state.status == Status::paid &&
-          find_lsn(find_paid_id(keys_.size() - 1)) == 0)
-        order.state = {};
-    }
+    for (const Order& order : file_.orders) add_keys(order);
     if (auto added = add_older_orders(older, may_be_unrecorded); !added) return added;
     const bool is_partial = header_.is_of_rejects && file_.entry.version != 0;
     places_.assign(input_.orders.size(), OrderMatch::kNoOrder);
@@ -241,7 +236,7 @@ class OrderMatcher {
     const std::string id(step.rows[0].own_id(header_));
     if (state.status == Status::paid && (state.is_retried || find_lsn(id) == 0) &&
         find_lsn(retry_of(id)) == 0)
-      note_paid_before(plan_, step, "payment " + base::quoted(id) + " was paid");
+      reject_as_paid(step, id);
     if (!state.is_open() || !state.is_reported) return;
     ++reported_;
     if (!options_.retries_refused && find_lsn(id) == 0)

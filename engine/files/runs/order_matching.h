@@ -15,7 +15,6 @@ namespace casbook::files {
 struct MatchOptions {
   bool retries_refused = false;
   bool is_new_message = false;
-  bool pays_forgotten = false;  // Orders whose IDs have left the window count as unpaid.
 };
 
 struct OrderMatch {

@@ -2,7 +2,7 @@
 
 #include "book/ids/retry_id.h"
 #include "files/forecast/apply_check.h"
-#include "files/matching/paid_before.h"
+#include "files/matching/lost_ids.h"
 #include "files/matching/reused_ids.h"
 #include "files/plan/id_uses.h"
 #include "files/plan/retry_ids.h"
@@ -40,7 +40,7 @@ Result<void> supersede_if_used(service::LedgerService& book, const FileEntry& en
 }  // namespace
 
 void note_answer(OrderState& state, const Step& step, const Error* why) {
-  if (state.is_open() && (!why || is_paid_before(step)))
+  if (state.is_open() && (!why || is_rejected_as_paid(step)))
     state = {.status = Status::paid, .is_retried = !step.rows[0].retry_id.empty()};
   if (state.status == Status::paid && !step.is_rejected()) state.detail = step.rows[0].detail;
   if (!state.is_open()) return;
@@ -72,7 +72,6 @@ Result<RecordedFile> read_current_file(service::LedgerService& book, const FileE
       return added.error();
   }
   auto done = plan.steps.flush();
-  if (done) done = reject_paid_before(plan, book, entry.seen_lsn);
   if (!done) return done.error();
   if (auto assigned = assign_retry_ids(plan, book, false); !assigned) return assigned.error();
   if (auto marked = compare_paid_rows(plan, book, {entry.tag}, entry.name); !marked)

@@ -4,7 +4,6 @@
 
 #include "base/duration.h"
 #include "base/quote.h"
-#include "base/window.h"
 #include "support/words.h"
 
 namespace casbook::cli {
@@ -114,18 +113,6 @@ CLI::Option* add_duration(CLI::App& command, const std::string& name,
   return command.add_option_function<std::string>(name, store, purpose)
       ->type_name("TIME")
       ->check(check_duration, "", "");
-}
-
-CLI::Option* add_window(CLI::App& command, std::chrono::milliseconds& window) {
-  const auto store = [&window](const std::string& text) { window = *base::parse_window(text); };
-  const auto check = [](const std::string& text) {
-    return base::parse_window(text) ? "" : check_duration(text);
-  };
-  return command
-      .add_option_function<std::string>("--window", store,
-                                        "How long the book remembers a payment ID, or forever")
-      ->type_name("TIME")
-      ->check(check, "", "");
 }
 
 CLI::Option* add_amount(CLI::App& command, const std::string& name, std::string& amount,

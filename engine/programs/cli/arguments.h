@@ -54,8 +54,6 @@ CLI::Option* add_position(CLI::App& command, const std::string& name, Position& 
 // "24h", "90m", "30s", "500ms".
 CLI::Option* add_duration(CLI::App& command, const std::string& name,
                           std::chrono::milliseconds& duration, const std::string& purpose);
-// Adds --window, which also takes "forever".
-CLI::Option* add_window(CLI::App& command, std::chrono::milliseconds& window);
 // An amount keeps its text until the scale of its ledger is known.
 CLI::Option* add_amount(CLI::App& command, const std::string& name, std::string& amount,
                         const std::string& purpose);

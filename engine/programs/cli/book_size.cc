@@ -1,8 +1,5 @@
 #include "cli/book_size.h"
 
-#include "base/window.h"
-#include "support/time_text.h"
-
 namespace casbook::cli {
 
 std::string size_text(const BookStatus& status) {
@@ -10,15 +7,8 @@ std::string size_text(const BookStatus& status) {
 }
 
 std::string payments_text(const BookStatus& status) {
-  const std::string long_ids =
-      std::to_string(status.payments_max_long_ids) + " with IDs of more than 16 bytes";
-  if (status.window == kWindowForever)
-    return std::to_string(status.payments_max) + " in memory, or " + long_ids +
-           ", remembered forever";
-  char rate[64];
-  std::snprintf(rate, sizeof rate, "%.3g", status.payments_per_second_sustained);
-  return std::to_string(status.payments_max) + " in " + base::format_window(status.window) + ", " +
-         rate + " per second, or " + long_ids;
+  return std::to_string(status.payments_max) + " in memory, or " +
+         std::to_string(status.payments_max_long_ids) + " with IDs of more than 16 bytes";
 }
 
 Json limits_of(const BookStatus& status, bool as_json) {
@@ -38,10 +28,7 @@ Json limits_of(const BookStatus& status, bool as_json) {
           {"accounts", status.accounts_max},
           {"payments", status.payments_max},
           {"payments_long_ids", status.payments_max_long_ids},
-          {"window", base::format_window(status.window)},
-          {"window_seconds", in_seconds(status.window)},
           {"holds", status.holds_max},
-          {"payments_per_second_sustained", status.payments_per_second_sustained},
           {"leases", status.leases_max},
           {"sessions", status.sessions_max},
           {"records", status.records_max},

@@ -13,8 +13,10 @@
 #include "journal/ownership.h"
 #include "journal/readers.h"
 #include "journal/state_file.h"
+#include "log/log_reader.h"
 #include "maintenance/host/mounts.h"
 #include "maintenance/host/witness.h"
+#include "migration/book/former_arena.h"
 #include "renumber/renumber.h"
 
 namespace casbook::cli {
@@ -27,6 +29,25 @@ Result<std::unique_ptr<backup::RestoreSource>> open_if_present(const std::string
   if (storage.lacks(".") || (storage.has("restoring") && storage.lacks("state")))
     return std::unique_ptr<backup::RestoreSource>();
   return backup::open_remains(directory, true, [](const std::string&) {});
+}
+
+struct BookInMemory {
+  std::shared_ptr<api::Core> core{};  // null if the book is missing or damaged
+  bool is_quarantined = false;
+};
+
+// An arena of an earlier format is read through a copy.
+Result<BookInMemory> open_memory(const daemon::Config& config) {
+  if (const auto book = Book::observe(config.book, config.create.directory))
+    return BookInMemory{BookAccess::core_of(*book), book->status().quarantined};
+  const auto former = migration::FormerArena::lock(config.create.directory, config.book);
+  if (!former) return former.error();
+  if (!*former) return BookInMemory{};
+  const auto copy = (*former)->copy();
+  if (copy) return BookInMemory{*copy, (*former)->is_quarantined()};
+  const bool is_damaged =
+      copy.error().code == Code::damaged || copy.error().code == Code::truncated;
+  return is_damaged ? Result(BookInMemory{}) : copy.error();
 }
 
 bool is_housekeeping(std::span<const uint64_t> words) {
@@ -80,20 +101,20 @@ FormerHistory::~FormerHistory() {
 
 Result<void> FormerHistory::save_memory(const backup::RestoreSource* journal) {
   const std::string place = daemon::resolve_path(config_.journal.directory) + ".memory";
-  const auto book = Book::observe(config_.book, config_.create.directory);
-  if (!book) {
+  const auto book = open_memory(config_);
+  if (!book) return book.error();
+  if (!book->core) {
     if (journal::DirectoryStorage::at(place).has(".")) saved_memory_ = place;
     return {};
   }
   std::error_code ignored;
   std::filesystem::remove_all(place, ignored);
-  const uint64_t lsn = book->position().lsn();
-  if (lsn <= (journal && journal->end ? journal->last.lsn() : 0) || book->status().quarantined)
-    return {};
+  const uint64_t lsn = log::last_position(book->core->store).lsn();
+  if (lsn <= (journal && journal->end ? journal->last.lsn() : 0) || book->is_quarantined) return {};
   saved_memory_ = place;
   auto done = journal::make_directory_for(place, std::nullopt);
   if (done) done = journal::restrict_directory(place, {});
-  return done ? history::archive_ring(place, BookAccess::core_of(*book)->store, lsn + 1) : done;
+  return done ? history::archive_ring(place, book->core->store, lsn + 1) : done;
 }
 
 Result<void> FormerHistory::read_witness(const backup::RestoreSource& from) {

@@ -17,6 +17,7 @@
 #include "journal/readers.h"
 #include "maintenance/host/lock_file.h"
 #include "maintenance/host/mounts.h"
+#include "migration/book/former_arena.h"
 
 namespace casbook::cli {
 
@@ -28,13 +29,20 @@ Result<void> expect_stopped_book_of(const daemon::Config& config, const std::str
     return base::error_of(
         Code::already_served,
         "stop the daemon first, for example with `casbook stop " + config.book + "`");
-  const auto book = Book::observe(config.book, config.create.directory);
-  if (!book) return {};
-  const JournalStatus status = book->status().journal;
+  const auto former = migration::FormerArena::lock(config.create.directory, config.book);
+  if (!former) return former.error();
+  std::string own;  // It stays empty for a book without a journal.
+  if (*former) {
+    own = (*former)->journal_directory();
+  } else {
+    const auto book = Book::observe(config.book, config.create.directory);
+    if (!book) return {};
+    if (const JournalStatus status = book->status().journal; status.journaled)
+      own = status.directory;
+  }
   std::error_code ignored;
-  if (status.journaled &&
-      std::filesystem::weakly_canonical(status.directory + "/state", ignored).parent_path() ==
-          directory)
+  if (!own.empty() &&
+      std::filesystem::weakly_canonical(own + "/state", ignored).parent_path() == directory)
     return {};
   return base::bad_argument("--replace: expected the book " + config.book +
                             " in memory to belong to " + directory +

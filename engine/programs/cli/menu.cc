@@ -7,7 +7,6 @@
 #include "cli/config_file.h"
 #include "cli/gateway_urls.h"
 #include "cli/mistyped.h"
-#include "maintenance/rebuild/resize.h"
 #include "shared/output.h"
 #include "shared/progress_ticker.h"
 #include "support/shell_word.h"
@@ -69,23 +68,6 @@ const CLI::App* innermost(const CLI::App* app) {
 
 ExitCode exit_code_of_usage(const CLI::App& command) {
   return full_name(command) == "casbook lease run" ? ExitCode::lease_not_got : ExitCode::usage;
-}
-
-// Tells of a book in the former format, unless the command is about to replace or remove its file.
-void tell_of_former_format(const CLI::App& command, const Common& common) {
-  const CLI::Option* const option = command.get_option_no_throw("BOOK");
-  const std::string& name = command.get_name();
-  if (!option || option->empty() || name == "upgrade" || name == "resize" || name == "destroy")
-    return;
-  const std::string& book = option->results().front();
-  if (is_url(book)) return;
-  const auto format = daemon::format_of(common.directory, book);
-  if (!format || format->old_format == format->format) return;
-  print_error("book " + book + " is in format " + std::to_string(format->old_format) +
-              ", from an earlier release. To convert it to format " +
-              std::to_string(format->format) + ", run: casbook upgrade " + book +
-              (common.directory == Common{}.directory ? ""
-                                                      : " --dir " + shell_path(common.directory)));
 }
 
 // The other commands end at once, run until they are stopped, or ask a question.
@@ -195,6 +177,9 @@ Result<void> Menu::resolve_book() {
     return {};
   }
   common_.directory = place->directory;
+  // `upgrade` also needs the file, which names the journal.
+  if (CLI::Option* const config = command->get_option_no_throw("--config"); name == "upgrade" && config && config->empty())
+    config->add_result(option->results().front())->run_callback();
   option->clear();
   option->add_result(place->name)->run_callback();
   return {};
@@ -219,7 +204,6 @@ ExitCode Menu::run(int argc, const char* const* argv) {
     return exit_code_of_usage(*innermost(&app_));
   }
   if (const auto resolved = resolve_book(); !resolved) return refuse(common_, resolved.error());
-  tell_of_former_format(*innermost(&app_), common_);
   const auto* const dashes = std::find(argv, argv + argc, std::string_view("--"));
   if (dashes != argv + argc) common_.after_dashes.assign(dashes + 1, argv + argc);
   common_.words.assign(argv, argv + argc);

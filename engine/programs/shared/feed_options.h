@@ -12,8 +12,7 @@
 
 namespace casbook::cli {
 
-// With by_book, a gap is refused only in a cluster, and only if the target already has records.
-enum class Gaps { by_book, refused, accepted };
+enum class Gaps { refused, accepted };
 
 // The line of history that a target has. Its text is the id of the incarnation, followed by "@" and
 // a position while the target has rows of a snapshot that are newer than its own position.
@@ -38,7 +37,7 @@ struct FeedOptions {
   uint64_t after = 0;
   FeedHistory history{};
   bool once = false;
-  Gaps gaps = Gaps::by_book;
+  Gaps gaps = Gaps::refused;
 
   // The URL may contain a password, so it is passed in the environment, which others cannot read.
   static constexpr const char* kTargetVariable = "CASBOOK_FEED_TO";

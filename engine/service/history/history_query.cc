@@ -121,13 +121,15 @@ std::string describe_gaps(history::BookHistory& history) {
     if (gap.behind_ms) text += " until " + format_time(gap.behind_ms + 1);
   }
   if (text.empty()) return text;
-  if (is_all_dropped) return text + ". They were deleted with casbook journal drop-history";
+  if (is_all_dropped)
+    return text +
+           ". They were deleted with casbook journal drop-history, or before the book had an "
+           "archive";
   if (history.book().activity().cluster.clustered)
     return text +
-           ". With journal.archive = true, a host fetches the records that another host has, and "
-           "casbook health warns until it has them";
-  return text +
-         ". Old records are kept only with journal.archive = true or casbook serve --archive";
+           ". A host fetches the records that another host has, and casbook health warns until it "
+           "has them";
+  return text + ". Check the archive with casbook journal verify";
 }
 
 Error explain_past(history::BookHistory& history, Error error) {

@@ -46,7 +46,6 @@ Result<Position> LocalKnownIds::find_position(const PaymentId& id) {
 
 Result<Position> LocalKnownIds::scan(const WantedIds&,
                                      const std::function<void(const KnownId&)>& visit) {
-  const uint64_t horizon = core_->ids.age().peek_horizon();
   Position oldest;
   const auto pass_on = [&](const book::SpillEntry& entry) {
     const book::IdAnswer answer = book::answer_of(entry);
@@ -55,12 +54,11 @@ Result<Position> LocalKnownIds::scan(const WantedIds&,
            .content = answer.content,
            .position = {answer.position},
            .time_ms = answer.time_ms,
-           .is_executed = answer.code == 0 || answer.code == book::kCrossing,
-           .is_in_window = answer.position > horizon});
+           .is_executed = answer.code == 0 || answer.code == book::kCrossing});
   };
   // An id can be both in the table and on disk.
   const uint64_t seed = core_->mapping->geometry().hash_seed;
-  const bool may_spill = book::can_spill(core_->store, core_->tables);
+  const bool may_spill = book::can_spill(core_->store);
   std::vector<std::pair<uint64_t, uint64_t>> in_table;
   (void)!book::scan_tables(core_->store, {0, UINT64_MAX}, [&](const book::SpillEntry& entry) {
     if (entry.is_id()) pass_on(entry);
@@ -97,7 +95,7 @@ Result<SkippedGap> LocalKnownIds::read_payments(Position from, const std::unorde
   if (lsn >= end || !goes_on) return SkippedGap{};
   history::Timeline timeline(core_);
   if (auto opened = timeline.open(); !opened) return opened.error();
-  SkippedGap gap{.is_in_archive = timeline.contents().is_archive_active};
+  SkippedGap gap;
   for (const history::Range& run : std::vector(timeline.runs())) {
     if (run.first > lsn) gap.last_lsn = run.first - 1;
     const history::Range range{std::max(run.first, lsn), std::min(run.last, end - 1)};

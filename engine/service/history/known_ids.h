@@ -22,13 +22,11 @@ struct KnownId {
   Position position;
   int64_t time_ms = 0;
   bool is_executed = false;  // or on its way to another group; otherwise it is a recorded refusal
-  bool is_in_window = false;
 };
 
 // The last records that a reading of payments needed, and that this host lacks.
 struct SkippedGap {
-  uint64_t last_lsn = 0;       // 0 if nothing was skipped
-  bool is_in_archive = false;  // otherwise the book is not configured to keep its records
+  uint64_t last_lsn = 0;  // 0 if nothing was skipped
 };
 
 // What a scan must not miss, besides the IDs that were looked up or read before.
@@ -54,8 +52,8 @@ class KnownIds {
   // Returns the hashes that the table may hold for this payment: one, or two if the book has joined
   // a sharded deployment.
   virtual std::vector<uint64_t> hash_contents(const Payment& payment) = 0;
-  // Visits once each wanted ID that had a result before the call and does not expire during it, and
-  // possibly others. It reads the whole table and the runs on disk. Returns the position of the
+  // Visits once each wanted ID that had a result before the call, and possibly others.
+  // It reads the whole table and the runs on disk. Returns the position of the
   // oldest of all IDs, or {}. Errors: backpressure if a run cannot be read.
   virtual Result<Position> scan(const WantedIds& wanted,
                                 const std::function<void(const KnownId&)>& visit) = 0;

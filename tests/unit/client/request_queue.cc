@@ -93,7 +93,7 @@ TEST_F(ClientQueue, DeclinesAnUnrecordedRefusalOnlyAfterEndingTheEarlierAttempts
   for (const Code code : {Code::account_missing, Code::lease_superseded, Code::hold_ended,
                           Code::payment_missing, Code::bad_argument}) {
     const RequestPtr request = start(sale());
-    request->add_doubt(0);
+    request->is_in_doubt = true;
     answer(code);
     answer(Code::not_leader);
     end_attempts(request, false);
@@ -117,7 +117,7 @@ TEST_F(ClientQueue, NeverDeclinesAnIdThatIsInUse) {
 
 TEST_F(ClientQueue, StaysUnresolvedIfTheBookCannotEndAttempts) {
   for (const bool is_in_doubt : {false, true}) {
-    if (const RequestPtr request = start(sale()); is_in_doubt) request->add_doubt(0);
+    if (const RequestPtr request = start(sale()); is_in_doubt) request->is_in_doubt = true;
     answer(Code::account_missing);
     EXPECT_EQ(answer(Code::no_permission)->outcome.value().resolution, Resolution::unresolved);
   }
@@ -136,7 +136,7 @@ TEST_F(ClientQueue, SaysWhetherAResendCanHelp) {
 TEST_F(ClientQueue, NamesTheObstacleAtTheDeadline) {
   for (const bool is_in_doubt : {false, true}) {
     const RequestPtr request = start(sale());
-    if (is_in_doubt) request->add_doubt(0);
+    if (is_in_doubt) request->is_in_doubt = true;
     for (int i = 0; i < 99; ++i) ASSERT_FALSE(answer(Code::level_unavailable)->outcome);
     queue_.advance(now_ns_ += 100 * kMs);
     EXPECT_TRUE(request->outcome.value().must_retry());
@@ -147,15 +147,6 @@ TEST_F(ClientQueue, NamesTheObstacleAtTheDeadline) {
   }
 }
 
-TEST_F(ClientQueue, StopsResendingAfterHalfTheWindow) {
-  Request request(sale(), 10s, 0);
-  EXPECT_TRUE(check_window(request.in_doubt_since_ns, 1ms));
-  request.add_doubt(base::boot_clock_ns() - 3'601'000 * kMs);
-  request.add_doubt(base::boot_clock_ns());
-  EXPECT_TRUE(check_window(request.in_doubt_since_ns, 122min));
-  EXPECT_FALSE(check_window(request.in_doubt_since_ns, 120min));
-}
-
 TEST_F(ClientQueue, GivesEachWaiterItsOwnPlaceInTheBook) {
   for (int i = 0; i < 3; ++i) start(AcquireLease{.name = "job", .wait = 1h});
   EXPECT_EQ(queue_.take_started().size(), 3U);
@@ -164,7 +155,7 @@ TEST_F(ClientQueue, GivesEachWaiterItsOwnPlaceInTheBook) {
 TEST_F(ClientQueue, ReleasesAnAcquisitionInDoubtBeforeItTriesAgain) {
   const RequestPtr request = start(AcquireLease{"job"});
   const uint64_t first_holder = request->holder.id;
-  request->add_doubt(0);
+  request->is_in_doubt = true;
   answer(Code::outcome_unknown);
   const RequestPtr release = answer(Code::not_leader);
   ASSERT_TRUE(release->released && release->released->is_in_doubt());
@@ -178,7 +169,7 @@ TEST_F(ClientQueue, ReleasesAnAcquisitionInDoubtBeforeItTriesAgain) {
 
 TEST_F(ClientQueue, ReleasesACancelledAcquisitionHoweverLongTheOutageLasts) {
   const RequestPtr request = start(AcquireLease{"job"});
-  request->add_doubt(0);
+  request->is_in_doubt = true;
   queue_.cancel(*request->tag, now_ns_);
   answer(Code::outcome_unknown);
   for (int i = 0; i < 2000; ++i) ASSERT_TRUE(answer(Code::not_leader)->released);

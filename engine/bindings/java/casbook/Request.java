@@ -69,7 +69,7 @@ public abstract class Request<T> {
     return findPayment(id, "");
   }
 
-  /** Finds a payment in the window of a sharded deployment, which needs the debited account. */
+  /** Finds a payment in a sharded deployment, which needs the debited account. */
   public static Request<PaymentView> findPayment(String id, String payer) {
     return of(AnyRequest.FIND_PAYMENT, out -> out.text(id, "id").text(payer, "payer"));
   }

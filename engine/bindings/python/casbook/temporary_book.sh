@@ -54,14 +54,12 @@ ledgers = 16
 payments = 20000
 sessions = 32
 records = 2048
-window = "forever"
 memory_max = "256MiB"
 
 [journal]
 directory = "$folder/journal"
 in_memory = true
 segment = "4MiB"
-archive = true
 
 [gateway]
 listen = ["none"]

@@ -15,8 +15,8 @@
 #include "cli/book_options.h"
 #include "cli/gateway_urls.h"
 #include "cli/job_guards.h"
+#include "files/matching/lost_ids.h"
 #include "files/matching/other_payers.h"
-#include "files/matching/paid_before.h"
 #include "files/plan/hold_rows.h"
 #include "files/plan/retry_ids.h"
 #include "files/plan/whole_file.h"
@@ -49,7 +49,7 @@ Result<FileTurn> match_earlier_files(const ApplyArguments& arguments, const Appl
   const bool lacks_rights = !whole || (!turn && target.remote() && turn.error().code == Code::no_permission);
   if (!turn && !lacks_rights) return turn;
   std::optional<files::MatchOptions> options;
-  if (turn) options = {arguments.retries_refused, arguments.is_new_message, arguments.paid_before == "pay"};
+  if (turn) options = {arguments.retries_refused, arguments.is_new_message};
   if (whole && lacks_rights && !files::has_generated_ids(plan))
     plan.doubts.add("this user lacks the permission lease for " + std::string(book::kMessageLease) + ", so the file can be neither compared nor recorded");
   const auto book = target.observe();
@@ -64,11 +64,8 @@ Result<FileTurn> match_earlier_files(const ApplyArguments& arguments, const Appl
 Result<void> settle_plan(const ApplyArguments& arguments, const ApplyTarget& target, files::Plan& plan, files::FileRun& run, const Common& common) {
   const auto book = target.observe();
   if (!book) return book.error();
-  if (arguments.paid_before != "pay")
-    if (auto checked = files::reject_paid_before(plan, **book); !checked) return checked;
+  if (auto checked = files::doubt_lost_ids(plan, **book); !checked) return checked;
   if (auto checked = run.check_table(**book); !checked) return checked;
-  if (arguments.paid_before == "refuse")
-    if (auto checked = files::expect_none_paid_before(plan); !checked) return checked;
   if (auto checked = files::reject_ids_of_other_payers(plan, **book); !checked) return checked;
   const auto retries = files::assign_retry_ids(plan, **book, arguments.retries_refused);
   if (!retries) return retries.error();
@@ -164,10 +161,10 @@ bool report_rows(const files::Plan& plan, const files::ApplySummary& summary, Js
   return static_cast<bool>(written);
 }
 
-void warn_of_full_window(const service::LedgerService& book, const files::ApplySummary& summary) {
+void warn_of_full_table(const service::LedgerService& book, const files::ApplySummary& summary) {
   if (const uint64_t room = count_payment_room(book); summary.executed > room)
     print_error("the book has space for only about " + std::to_string(room) +
-                " more payment IDs in its window. Enlarge it with casbook resize --payments");
+                " more payment IDs. Enlarge it with casbook resize --payments");
 }
 
 ExitCode check_plan(const ApplyArguments& arguments, const ApplyTarget& target, const files::Plan& plan,
@@ -195,7 +192,7 @@ ExitCode check_plan(const ApplyArguments& arguments, const ApplyTarget& target, 
            {"rows", in.rows},
            {"total", format_amount(in.total, plan.ledgers[i].scale)},
            {"to_pay", format_sum(would->to_pay[i], plan.ledgers[i].scale)}});
-  if (const auto book = target.observe(); book) warn_of_full_window(**book, summary);
+  if (const auto book = target.observe(); book) warn_of_full_table(**book, summary);
   return report_rows(plan, summary, object, rejects, common) ? exit_code_after(summary)
                                                              : ExitCode::environment;
 }

@@ -79,19 +79,6 @@ void add_overruling_options(CLI::App& command, ApplyArguments& arguments) {
       ->type_name("NAME")
       ->allow_extra_args(false);
   add_accept_option(command, arguments.accepted);
-  command.add_flag_function(
-      "--strict",
-      [](int64_t count) {
-        if (count <= 0)
-          throw CLI::ValidationError(
-              "--strict", "every run is strict. Confirm one file with --accept or --repeats");
-      },
-      "Has no effect: every run refuses a file with a doubt");
-  command
-      .add_option("--paid-before", arguments.paid_before,
-                  "What to do with paid rows whose IDs a book with a finite window has forgotten")
-      ->check(CLI::IsMember({"refuse", "skip", "pay"}))
-      ->default_str("refuse");
 }
 
 bool is_stream(const std::string& path) {
@@ -199,10 +186,9 @@ void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
                 {"--column", "--ignore-column", "--header", "--decimal", "--units", "--dates",
                  "--encoding", "--bank-codes", "--pay-status", "--debit", "--ledger", "--batch",
                  "--template", "--save-template"});
-  group_options(command, "Options that overrule a refusal",
-                {"--last-row-complete", "--new-message", "--repeats", "--accept", "--paid-before",
-                 "--ids-as-written"});
-  group_options(command, "", {"--strict"});  // It has no effect, so the help omits it.
+  group_options(
+      command, "Options that overrule a refusal",
+      {"--last-row-complete", "--new-message", "--repeats", "--accept", "--ids-as-written"});
 }
 
 std::string name_table(const std::string& path) {

@@ -20,7 +20,6 @@ struct ApplyArguments {
   bool is_new_message = false;
   std::vector<std::string> repeated;
   std::vector<std::string> accepted;
-  std::string paid_before = "refuse";
 };
 
 // Returns the text that the help has after the options.

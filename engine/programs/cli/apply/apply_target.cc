@@ -78,7 +78,7 @@ bool may_book_grow(const service::LedgerService& book) {
 uint64_t count_payment_room(const service::LedgerService& book) {
   if (!book.local()) return UINT64_MAX;
   const auto core = BookAccess::core_of(*book.local());
-  if (book::can_spill(core->store, core->tables)) return UINT64_MAX;
+  if (book::can_spill(core->store)) return UINT64_MAX;
   const BookStatus status = book.local()->status();
   return static_cast<uint64_t>(static_cast<double>(status.payments_max) *
                                std::max(0.0, 1 - status.payments_fill));

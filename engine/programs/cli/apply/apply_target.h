@@ -46,7 +46,7 @@ class ApplyTarget {
 
 // Returns whether an opening waits for a full table of accounts to grow.
 bool may_book_grow(const service::LedgerService& book);
-// Returns about how many more payment IDs fit into the window, or UINT64_MAX if no limit is known.
+// Returns about how many more payment IDs fit into the book, or UINT64_MAX if no limit is known.
 uint64_t count_payment_room(const service::LedgerService& book);
 
 }  // namespace casbook::cli

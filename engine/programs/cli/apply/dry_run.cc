@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "base/error.h"
-#include "files/matching/paid_before.h"
+#include "files/matching/lost_ids.h"
 #include "files/sending/apply_accounts.h"
 
 namespace casbook::cli {
@@ -46,7 +46,7 @@ Result<void> expect_all_payable(const ApplyArguments& arguments, const ApplyTarg
   files::RejectsFile unlisted("");
   const auto would = run_dry(arguments, target, plan, unlisted,
                              [&](uint64_t, const files::Step& step, const Error* why) {
-                               if (!why || files::is_paid_before(step)) return;
+                               if (!why || files::is_rejected_as_paid(step)) return;
                                if (rows == 0)
                                  first = files::describe_unpaid(step.rows[0].line, *why);
                                rows += step.rows.size();

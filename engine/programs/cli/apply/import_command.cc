@@ -2,7 +2,6 @@
 #include <format>
 #include <ranges>
 
-#include "base/clock.h"
 #include "base/error.h"
 #include "cli/answers.h"
 #include "cli/apply/apply_leader.h"
@@ -14,7 +13,6 @@
 #include "cli/apply/worker_process.h"
 #include "cli/job_guards.h"
 #include "files/import/account_import.h"
-#include "files/matching/paid_before.h"
 #include "files/reports/apply_summary.h"
 
 namespace casbook::cli {
@@ -49,22 +47,6 @@ struct ImportArguments {
   std::vector<std::string> accepted;
 };
 
-// The book judges a UUIDv7 or a ULID by the time in it. A gateway does not tell its window.
-Result<void> expect_usable_ids(const files::Plan& payments, const service::LedgerService& book) {
-  const auto window = book.local() ? book.local()->status().window : kWindowForever;
-  const int64_t now_ms = base::wall_clock_ms();
-  return files::read_steps(payments, [&](const files::Step& step) -> Result<void> {
-    const auto id = PaymentId::parse(step.rows[0].own_id(payments.form.header));
-    const int64_t time_ms = id ? id->value.own_time_ms() : -1;
-    if (time_ms < 0 || window == kWindowForever ||
-        (time_ms <= now_ms && time_ms > now_ms - window.count()))
-      return {};
-    return files::refuse_step(files::ImportPlan::kPayments, step.rows[0].line,
-                              "the time in the ID is outside the book's window. Leave the payment "
-                              "out, or give the book the window forever");
-  });
-}
-
 Result<files::Plan> plan_old_payments(const ImportArguments& arguments,
                                       service::LedgerService& book) {
   if (arguments.payments.empty()) return files::Plan();
@@ -88,8 +70,7 @@ Result<files::Plan> plan_old_payments(const ImportArguments& arguments,
     whole = files::refuse_whole_numbers();
   if (!whole) return base::error_of(whole.error().code, "--payments: " + whole.error().detail);
   for (const std::string& warning : plan->warnings) print_error("warning: --payments: " + warning);
-  const auto dated = expect_usable_ids(*plan, book);
-  return dated ? std::move(plan) : dated.error();
+  return plan;
 }
 
 struct ImportFiles {
@@ -203,7 +184,7 @@ Result<uint64_t> pay_stage(const ImportArguments& arguments, const ApplyTarget& 
   files::RejectsFile unlisted("");
   const auto summary = files::sum_up(
       steps, board, "", unlisted, [&](uint64_t, const files::Step& step, const Error* why) {
-        if (!why || failure || files::is_paid_before(step)) return;
+        if (!why || failure) return;
         failure = base::error_of(
             why->code, files::refuse_step(stage, step.rows[0].line, base::cause_of(*why)).detail);
       });

@@ -29,9 +29,9 @@ using std::chrono::milliseconds;
 constexpr CommandText kCheckpointText{
     "checkpoint", "Ask the daemon to write a checkpoint now",
     "A checkpoint is a snapshot of the book on disk. Recovery starts from the latest\n"
-    "checkpoint, and the daemon removes journal segments that it no longer needs. A\n"
-    "book from casbook init keeps their records in its archive. Payments continue\n"
-    "meanwhile. The command returns when the checkpoint is on disk.\n"
+    "checkpoint, and the daemon removes journal segments that it no longer needs.\n"
+    "The archive keeps their records. Payments continue meanwhile. The command\n"
+    "returns when the checkpoint is on disk.\n"
     "\n"
     "Example:\n"
     "  casbook checkpoint demo"};

@@ -27,17 +27,13 @@ constexpr CommandText kCreateText{
     "start with casbook init instead. All memory is allocated at once, and the\n"
     "command fails if too little is available.\n"
     "\n"
-    "Unlike a book from casbook init, this one has a finite window by default, and a\n"
-    "retry after that window can pay again. When the book has no space for another\n"
-    "ID, it refuses payments until older IDs expire, so size it for your busiest day.\n"
-    "--payments-per-day works for any kind of ID, and takes 960 bytes for each\n"
-    "payment. --payments takes 191 bytes for each, and assumes that the IDs are\n"
-    "numbers, UUIDs, ULIDs or texts of up to 16 bytes. You can change the limits\n"
-    "later with casbook resize.\n"
+    "The book remembers every payment ID. A daemon moves older IDs to disk. Without\n"
+    "one, the book refuses new payments when its table of IDs is full. --payments\n"
+    "takes 191 bytes for each ID, and assumes that the IDs are numbers, UUIDs, ULIDs\n"
+    "or texts of up to 16 bytes. You can change the limits later with casbook resize.\n"
     "\n"
     "Examples:\n"
-    "  casbook create demo --payments-per-day 100000\n"
-    "  casbook create demo --accounts 100000 --payments 1000000 --leases 64 --window 24h\n"
+    "  casbook create demo --accounts 100000 --payments 1000000 --leases 64\n"
     "  casbook create demo --accounts 500 --payments 10000 --group staff --mode 0660"};
 
 constexpr CommandText kDestroyText{
@@ -154,12 +150,8 @@ void add_create(Menu& menu) {
   };
   add_book(command, arguments->book);
   add_limit("--accounts", options.accounts, "Maximum number of accounts");
-  CLI::Option* payments = add_limit("--payments", options.payments,
-                                    "Maximum payment IDs in memory, with IDs of up to 16 bytes");
-  add_whole_number(command, "--payments-per-day", options.payments_per_day,
-                   "Maximum payments per day, with IDs of any kind")
-      ->excludes(payments);
-  add_window(command, options.window)->default_str("24h");
+  add_limit("--payments", options.payments,
+            "Maximum payment IDs in memory, with IDs of up to 16 bytes");
   add_limit("--leases", options.leases, "Maximum number of leases held at the same time");
   add_limit("--holds", options.holds,
             "Maximum holds and refunded payments (0: one per 40 payments)");

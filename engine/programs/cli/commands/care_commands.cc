@@ -14,13 +14,9 @@ constexpr CommandText kAuditText{
     "Adds up all accounts at one position, and checks the chain of records in the\n"
     "log. The exit status is 1 if the audit finds a problem.\n"
     "\n"
-    "With --ids, it also checks that no payment ID was executed twice, unless a\n"
-    "finite window had passed, and that the book remembers each one in the history.\n"
-    "That reads all IDs and records on disk, and needs access to the journal\n"
-    "directory.\n"
-    "\n"
-    "An entry under \"notes\" is not a problem. It names accounts that an earlier\n"
-    "release opened under two spellings of the same ID.\n"
+    "With --ids, it also checks that no payment ID was executed twice, and that the\n"
+    "book remembers each one in the history. That reads all IDs and records on disk,\n"
+    "and needs access to the journal directory.\n"
     "\n"
     "Examples:\n"
     "  casbook audit demo\n"
@@ -86,7 +82,6 @@ ExitCode audit(const std::string& name, bool with_ids, const Common& common) {
                  {"position", std::to_string(report->position.value)},
                  {"problems", report->problems}};
   if (with_ids) object["ids"] = {{"in_book", ids->ids}, {"in_history", ids->compared}};
-  if (!report->notes.empty()) object["notes"] = report->notes;
   print_object(object, common.json);
   return report->ok ? ExitCode::done : ExitCode::refused;
 }

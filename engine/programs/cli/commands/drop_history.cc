@@ -44,7 +44,6 @@ struct HistoryLoss {
   uint64_t last_lsn = 0;
   int64_t begins_ms = 0;  // It is 0 if an earlier drop has gone further.
   uint64_t records = 0;
-  bool weakens_apply = false;
 };
 
 // The record that placed a hold is needed to repair the hold's entry in an ID run.
@@ -66,10 +65,6 @@ Result<HistoryLoss> find_history_loss(const DropArguments& arguments, const Comm
   auto history = history::BookHistory::open(arguments.book, common.directory);
   if (!history) return history.error();
   const history::Timeline& timeline = history->timeline();
-  if (!timeline.contents().is_archive_active)
-    return base::bad_argument(
-        "expected a book with journal.archive. Any other book deletes its old "
-        "records by itself");
   const uint64_t dropped_lsn = timeline.contents().dropped_lsn;
   auto cut = history->find_cut(arguments.before_ms);
   for (const uint64_t lsn : history->doubtful_lsns())
@@ -82,8 +77,7 @@ Result<HistoryLoss> find_history_loss(const DropArguments& arguments, const Comm
   if (!cut) return service::explain_past(*history, cut.error());
   HistoryLoss loss{.directory = timeline.directory(),
                    .last_lsn = std::max(*cut, dropped_lsn),
-                   .begins_ms = is_new_beginning ? arguments.before_ms : 0,
-                   .weakens_apply = timeline.core().ids.age().peek_forgotten_horizon() != 0};
+                   .begins_ms = is_new_beginning ? arguments.before_ms : 0};
   if (auto ended = expect_no_open_hold(history->book(), loss.last_lsn); !ended)
     return ended.error();
   for (const history::Range& run : timeline.runs())
@@ -160,10 +154,6 @@ ExitCode run_drop(const DropArguments& arguments, const Common& common) {
   print_error(
       "without these records, this host cannot show, refund or feed their payments, and cannot "
       "print statements or balances for that time or restore the book to it");
-  if (loss->weakens_apply)
-    print_error(
-        "this book has forgotten IDs after a window, so casbook apply cannot recognise a file that "
-        "was paid before that date either");
   if (arguments.is_sure) return ExitCode::done;
   warn_of_lost_reach(daemon::expect_reachable(loss->directory, loss->last_lsn));
   print_error("nothing was changed. To delete the records, repeat this command with --yes");

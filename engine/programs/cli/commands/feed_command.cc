@@ -18,9 +18,9 @@ constexpr CommandText kFeedText{
     "rediss:// for Redis over TLS. The manual's page reference/feed.md lists the variables\n"
     "CASBOOK_FEED_*, which set the timeout, the address for metrics and the certificates.\n"
     "\n"
-    "If this host no longer has payments that the target needs, the feed reports a gap, skips\n"
-    "them and takes the balances from a snapshot. In a cluster, once the target has data, the\n"
-    "default is to wait instead, so that a feed on another host can send the missing payments.\n"
+    "If this host lacks payments that the target needs, the feed reports the gap and does not\n"
+    "pass it. With --accept-gaps, it skips them and takes the balances from a snapshot. An empty\n"
+    "target begins after the history that was dropped.\n"
     "\n"
     "Examples:\n"
     "  casbook feed demo --to postgresql://casbook@localhost/shop\n"
@@ -71,8 +71,8 @@ void add_feed_command(Menu& menu) {
     return command.add_flag_callback(name, [options, gaps] { options->gaps = gaps; }, purpose);
   };
   add_gaps("--accept-gaps", Gaps::accepted, "Skip payments that this host no longer has")
-      ->excludes(add_gaps("--refuse-gaps", Gaps::refused,
-                          "Wait rather than skip payments that this host no longer has"));
+      ->excludes(
+          add_gaps("--refuse-gaps", Gaps::refused, "Never skip such payments (the default)"));
   command.add_flag("--once", options->once,
                    "Exit after sending everything that is durable at this moment");
 }

@@ -71,16 +71,16 @@ void judge_table(const TableUsage& table, Health& health) {
 }
 
 // A daemon that moves IDs to disk makes room, and reports a trouble if it cannot.
-void judge_window(const Book& book, const BookStatus& status, Health& health) {
+void judge_id_table(const Book& book, const BookStatus& status, Health& health) {
   const auto core = BookAccess::core_of(book);
-  if (book::can_spill(core->store, core->tables)) return;
+  if (book::can_spill(core->store)) return;
   if (status.payments_fill >= 1)
     health.problems.emplace_back(
-        "the window of payment IDs is full, so new payments can be refused. Enlarge it with "
+        "the table of payment IDs is full, so new payments can be refused. Enlarge it with "
         "casbook resize");
   else if (status.payments_fill >= kNearlyFull)
     health.warnings.emplace_back(
-        "the window of payment IDs is nearly full. Enlarge it with casbook resize");
+        "the table of payment IDs is nearly full. Enlarge it with casbook resize");
 }
 
 void judge_capacity(const BookStatus& status, Health& health) {
@@ -157,7 +157,7 @@ Health judge_health(const Book& book, const BookStatus& status, const Common& co
   Health health;
   judge_service(status, health);
   judge_admission(status, common, health);
-  judge_window(book, status, health);
+  judge_id_table(book, status, health);
   judge_capacity(status, health);
   judge_groups(book, status, common, health);
   judge_logins(status, common, health);

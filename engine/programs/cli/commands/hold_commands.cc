@@ -50,13 +50,11 @@ constexpr CommandText kVoidText{
     "Example:\n"
     "  casbook hold void demo auth-1"};
 
-constexpr CommandText kShowHoldText{
-    "show", "Show a hold",
-    "Shows a hold that is open or has ended. A book with a finite window forgets an\n"
-    "ended hold, which you can then find with casbook payment search --id.\n"
-    "\n"
-    "Example:\n"
-    "  casbook hold show demo auth-1"};
+constexpr CommandText kShowHoldText{"show", "Show a hold",
+                                    "Shows a hold that is open or has ended.\n"
+                                    "\n"
+                                    "Example:\n"
+                                    "  casbook hold show demo auth-1"};
 
 constexpr CommandText kListHoldsText{"list", "List the open holds, oldest first",
                                      "Examples:\n"

@@ -17,7 +17,7 @@ Result<Posting> find_held(Draft& draft, bool takes_all = false) {
   if (earlier.is_unknown()) return earlier.error();
   const bool is_retry = earlier.is_found();
   const auto first =
-      is_retry ? book.find_in_window(draft.request.payment.id()) : Code::payment_missing;
+      is_retry ? book.find_recent(draft.request.payment.id()) : Code::payment_missing;
   draft.is_amount_guessed = takes_all && is_retry && !(first && first->payment.record_held);
   if (first && first->payment.related == draft.request.terms.related) {
     const PaymentInfo& made = first->payment;

@@ -194,10 +194,7 @@ Result<LeaseHandle> acquire_for_job(Session& session, const LeaseArguments& argu
   if (options.value.empty()) options.value = describe_runner(arguments, program);
   const auto described = describe_options(arguments.name, options);
   if (!described) return described.error();
-  auto lease = LeaseHandle::acquire(session, arguments.lease, *described);
-  if (lease || lease.error().code != Code::format_older) return lease;
-  return LeaseHandle::acquire(session, arguments.lease,
-                              arguments.options);  // format 7 has no value
+  return LeaseHandle::acquire(session, arguments.lease, *described);
 }
 
 // The job is killed before the lease ends, by a margin of a tenth of the TTL or grace time.

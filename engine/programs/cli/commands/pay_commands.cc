@@ -14,9 +14,8 @@ constexpr CommandText kPayText{
     "pay", "Transfer money between accounts",
     "The payment ID is the idempotency key. A retry with the same ID and the same\n"
     "content returns the first result, and moves no money. A refusal for insufficient\n"
-    "funds is also remembered, so use a new ID after you have funded the account. A\n"
-    "book from casbook init remembers every ID for ever. Another book can have a\n"
-    "finite window, which casbook status shows, and a retry after it can pay again.\n"
+    "funds is also remembered, so use a new ID after you have funded the account.\n"
+    "The book remembers every ID for ever.\n"
     "\n"
     "The command waits until the result is durable, unless the book has no journal.\n"
     "Exit status 1 means that the payment is declined, and that no attempt of it has\n"
@@ -57,7 +56,7 @@ Result<std::string> find_refund_ledger(Draft& draft) {
   const auto earlier = book.lookup(request.id());
   if (earlier.is_unknown()) return earlier.error();
   const auto has_record = [](const auto& found) { return found && found->payment.record_held; };
-  auto found = earlier.is_found() ? book.find_in_window(request.id()) : Code::payment_missing;
+  auto found = earlier.is_found() ? book.find_recent(request.id()) : Code::payment_missing;
   if (earlier.is_absent() || (!has_record(found) && has_one_scale(book)))
     found = api::find_order(book, {request.terms.related, request.original_at});
   if (auto answered = book.check_answered(); !answered) return answered.error();

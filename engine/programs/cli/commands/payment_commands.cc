@@ -25,9 +25,8 @@ constexpr CommandText kShowPaymentText{
     "payment, and the state of a hold. If its record is no longer in memory, the\n"
     "command reads the journal and its archive, unless you pass --recent.\n"
     "\n"
-    "A book with a finite window can use an ID again. The command then shows the last\n"
-    "use, but prefers an executed payment to a later refusal. To list every executed\n"
-    "use, run casbook payment search --id. Then choose one with --position.\n"
+    "Before its upgrade, a book may have used an ID more than once. To list every\n"
+    "executed use, run casbook payment search --id. Then choose one with --position.\n"
     "\n"
     "Examples:\n"
     "  casbook payment show demo 4711\n"
@@ -101,10 +100,6 @@ const auto report = api::find_order({payment_id(arguments.id), arguments.at == P
   else
     object["record_missing"] = found.record_error ? message_of(*found.record_error) : "";
   add_hold_state(**book, found.payment, !arguments.is_recent, common.json, object);
-  if (const auto& copy = found.refused_later)
-    object["refused_later"] = {{"outcome", code_name(copy->refusal)},
-                               {"position", std::to_string(copy->position.value)},
-                               {"time", format_time(copy->time_ms)}};
   for (size_t i = 0; i < found.guards.size(); ++i) {
     const auto& name = report->lease_names[i];
     object["leases"].push_back({{"lease", name ? Json(*name) : Json()},

@@ -54,8 +54,7 @@ class HostReplacement {
     if (auto added = add_new_host(); !added) return added.error();
     if (auto whole = await_new_host(true); !whole) return whole.error();
     if (auto removed = remove_old_host(); !removed) return removed.error();
-    for (const char* field : {"answers", "archives", "records", "missing", "node"})
-      answer_.erase(field);
+    for (const char* field : {"answers", "records", "missing", "node"}) answer_.erase(field);
     return answer_;
   }
 
@@ -101,12 +100,7 @@ class HostReplacement {
     if (const auto known = find_address(arguments_.new_id); known && known != arguments_.address)
       return base::bad_argument("NEW: expected an unused ID, but " + name_node(arguments_.new_id) +
                                 " is a member at " + *known);
-    const bool has_archive = answer_.value("archives", false);
-    if (auto running = await_new_host(false); !running) return running;
-    if (!has_archive || answer_.value("archives", false) || arguments_.is_forced) return {};
-    return base::bad_argument("NEW: " + name_node(arguments_.new_id) +
-                              " would keep no history. Set journal.archive = true on it, or pass "
-                              "--force");
+    return await_new_host(false);
   }
 
   Result<void> await_new_host(bool needs_history) {
@@ -118,7 +112,7 @@ class HostReplacement {
         show("waiting for " + node + " to start and copy the book: " + answer_.value("error", ""));
         continue;
       }
-      if (!needs_history || !answer_.value("archives", false)) return {};
+      if (!needs_history) return {};
       const uint64_t records = answer_.value("records", uint64_t{0});
       const uint64_t missing = answer_.value("missing", uint64_t{0});
       const uint64_t percent = records == 0 ? 100 : 100 * (records - missing) / records;

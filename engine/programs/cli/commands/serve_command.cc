@@ -34,12 +34,10 @@ constexpr CommandText kServeText{
     "journal that has lost payments. On SIGTERM or SIGINT, it stops accepting\n"
     "payments, syncs the journal, writes a checkpoint and exits with status 0.\n"
     "\n"
-    "Instead of a file, you can pass --book and --dir. The defaults are then weaker\n"
-    "than those of casbook init: the book has a finite window, after which a retry\n"
-    "can pay again. It also has no archive. Here, --dir is the journal directory,\n"
-    "which must be on a disk. The book itself is stored in /dev/shm, or in --shm. The\n"
-    "limits apply only when a book is created. An existing or recovered book keeps\n"
-    "its own. Accounts, ledgers, leases and holds grow by themselves.\n"
+    "Instead of a file, you can pass --book and --dir. Here, --dir is the journal\n"
+    "directory, which must be on a disk. The book itself is stored in /dev/shm, or in\n"
+    "--shm. The limits apply only when a book is created. An existing or recovered\n"
+    "book keeps its own. Accounts, ledgers, leases and holds grow by themselves.\n"
     "\n"
     "With systemd, use systemctl start casbook@NAME. Without it, use --background,\n"
     "which returns when the book is ready, and later casbook stop. The daemon and the\n"
@@ -47,7 +45,7 @@ constexpr CommandText kServeText{
     "\n"
     "Examples:\n"
     "  casbook serve demo --background --gateway\n"
-    "  casbook serve --book demo --dir /srv/demo --window forever --archive\n"
+    "  casbook serve --book demo --dir /srv/demo\n"
     "  casbook serve /etc/casbook/demo.toml"};
 
 struct ServeArguments {
@@ -55,7 +53,6 @@ struct ServeArguments {
   daemon::Config config;
   std::string shm;
   uint64_t sessions = CreateOptions{}.sessions;
-  const CLI::Option* window = nullptr;
   bool only_checks = false;
   bool is_in_background = false;
   bool has_gateway = false;
@@ -158,8 +155,6 @@ ExitCode serve(const ServeArguments& arguments, const Common& common) {
     config.create.sessions =
         static_cast<uint32_t>(std::min<uint64_t>(arguments.sessions, UINT32_MAX));
     daemon::complete_memory_max(config);
-    config.omits_window = arguments.window->count() == 0;
-    config.omits_archive = !config.journal.archive;
     if (config.book.empty() || config.journal.directory.empty())
       return refuse_usage(common, "expected the name of a book, CONFIG.toml, or --book NAME and --dir DIR");
     if (auto checked = daemon::check_config(config); !checked)
@@ -207,18 +202,12 @@ void add_serve_command(Menu& menu) {
           ->type_name("DIR"));
   add(command.add_flag("--in-memory", config.journal.in_memory,
                        "For tests only: allow --dir in memory, where nothing is durable"));
-  add(command.add_flag("--archive", config.journal.archive,
-                       "Keep all records in DIR/archive, for statements and late refunds"));
   add(command.add_option("--shm", arguments->shm, "Shared-memory directory that contains the book")
           ->type_name("DIR")
           ->default_str("/dev/shm"));
   add_limit("--accounts", create.accounts, "Initial capacity for accounts");
   add_limit("--payments", create.payments,
             "Maximum payment IDs in memory, with IDs of up to 16 bytes");
-  CLI::Option* window = add_window(command, create.window);
-  window->default_str("24h");
-  add(window);
-  arguments->window = window;
   add_limit("--leases", create.leases, "Initial capacity for leases held at the same time");
   add_limit("--holds", create.holds,
             "Initial holds and refunded payments (0: one per 40 payments)");

@@ -3,7 +3,6 @@
 #include "arena/counters.h"
 #include "base/duration.h"
 #include "base/incarnation_text.h"
-#include "base/window.h"
 #include "book/spill/spill_state.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
@@ -12,7 +11,6 @@
 #include "cli/host_status.h"
 #include "cli/trouble_json.h"
 #include "log/growth.h"
-#include "maintenance/rebuild/resize.h"
 #include "service/names.h"
 #include "support/time_text.h"
 
@@ -72,11 +70,6 @@ Json journal_json(const JournalStatus& status) {
           CASBOOK_JOURNAL_COUNTERS(CASBOOK_COUNTER_JSON)};
 }
 
-Json full_in_json(const BookStatus& status) {
-  if (!status.payments_full_in) return nullptr;
-  return base::format_duration(*status.payments_full_in);
-}
-
 Json status_json(const BookStatus& status) {
   return {{"book", status.name},
           {"path", status.path},
@@ -89,10 +82,6 @@ Json status_json(const BookStatus& status) {
           {"accounts_max", status.accounts_max},
           {"ledgers", status.ledgers},
           {"ledgers_max", status.ledgers_max},
-          {"window", base::format_window(status.window)},
-          {"window_seconds", in_seconds(status.window)},
-          {"payments_full_in_seconds",
-           status.payments_full_in ? Json(in_seconds(*status.payments_full_in)) : Json()},
           {"holds_open", status.holds_open},
           {"holds_used", status.holds_used},
           {"holds_max", status.holds_max},
@@ -100,9 +89,7 @@ Json status_json(const BookStatus& status) {
           {"payments_max_long_ids", status.payments_max_long_ids},
           {"payment_entries", status.payment_entries},
           {"payment_entries_max", status.payment_entries_max},
-          {"payments_per_second_sustained", status.payments_per_second_sustained},
           {"payments_fill", status.payments_fill},
-          {"payments_full_in", full_in_json(status)},
           {"leases_held", status.leases_held},
           {"leases_expired", status.leases_expired},
           {"lease_waiters", status.lease_waiters},
@@ -127,7 +114,7 @@ std::string of_at_most(uint64_t count, uint64_t max) {
   return std::to_string(count) + " of " + std::to_string(max);
 }
 
-std::string window_text(const BookStatus& status) {
+std::string fill_text(const BookStatus& status) {
   char percent[32];
   std::snprintf(percent, sizeof percent, "%.0f %% full", 100 * status.payments_fill);
   return percent;
@@ -199,8 +186,7 @@ Json status_for_people(const BookStatus& status) {
                     of_at_most(std::min(status.holds_used, status.holds_max), status.holds_max)},
       {"payments", payments_text(status)},
       {"payment_entries", of_at_most(status.payment_entries, status.payment_entries_max)},
-      {"payment_window", window_text(status)},
-      {"payments_full_in", full_in_json(status)},
+      {"payments_fill", fill_text(status)},
       {"leases", std::to_string(status.leases_held) + " held, " +
                      std::to_string(status.leases_expired) + " expired, " +
                      std::to_string(status.lease_waiters) + " waiting, sized for " +
@@ -211,14 +197,13 @@ Json status_for_people(const BookStatus& status) {
       {"takeovers", status.takeovers},
       {"clock", clock_text(status.clock_ahead)},
       {"followers", followers_json(status)}};
-  if (status.payments_full_in) object["payments_full_in"] = in_words(*status.payments_full_in);
   add_journal_for_people(status.journal, object);
   if (status.cluster.clustered) add_cluster_for_people(status.cluster, object);
   return object;
 }
 
 // The size of a table that grows, or whose entries move to disk, does not limit the book.
-void reword_soft_limits(const api::Core& core, const BookStatus& status, Json& object) {
+void reword_soft_limits(const api::Core& core, Json& object) {
   using arena::GrowingTable;
   for (const auto& [key, table] : {std::pair{"accounts", GrowingTable::accounts},
                                    {"ledgers", GrowingTable::ledgers},
@@ -226,11 +211,9 @@ void reword_soft_limits(const api::Core& core, const BookStatus& status, Json& o
                                    {"leases", GrowingTable::leases}})
     if (log::is_growth_offered(core.store, table))
       object[key] = object[key].get<std::string>() + " (grows by itself)";
-  if (!book::can_spill(core.store, core.tables)) return;
-  for (const char* key : {"payment_entries", "payment_window", "payments_full_in"}) object.erase(key);
-  const std::string window = base::format_window(status.window);
-  object["payments"] = "IDs are remembered " + (status.window == kWindowForever ? window : "for " + window) +
-                       ", and older ones move to disk (" +
+  if (!book::can_spill(core.store)) return;
+  for (const char* key : {"payment_entries", "payments_fill"}) object.erase(key);
+  object["payments"] = "IDs are remembered forever, and older ones move to disk (" +
                        std::to_string(book::read_spill_figures(core.store).ids) + " so far)";
 }
 
@@ -253,16 +236,10 @@ ExitCode show_status(const std::string& name, const Common& common) {
   if (!book) return refuse_with_troubles(name, common, book.error());
   const BookStatus status = book->status();
   Json object = common.json ? status_json(status) : status_for_people(status);
-  if (!common.json) reword_soft_limits(*BookAccess::core_of(*book), status, object);
+  if (!common.json) reword_soft_limits(*BookAccess::core_of(*book), object);
   add_host_status(status, common, object);
   add_incarnations(book->incarnations(), common.json, object);
-  if (const auto format = daemon::format_of(common.directory, name)) {
-    const bool is_older = format->old_format != format->format;
-    object["format"] = format->old_format;
-    if (!common.json && is_older)
-      object["format"] = std::to_string(format->old_format) + ": some features need format " +
-                         std::to_string(format->format) + " (casbook upgrade)";
-  }
+  object["format"] = arena::kFormatVersion;
   add_troubles(name, common, object);
   print_object(object, common.json);
   return ExitCode::done;

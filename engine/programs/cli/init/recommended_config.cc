@@ -58,7 +58,6 @@ directory = )"
   if (limits.records != CreateOptions{}.records) out << "\nrecords = " << limits.records;
   out << "\npayments = " << limits.payments
       << R"(          # payment IDs in memory, at 191 bytes each; older ones move to disk
-window = "forever"         # how long a payment ID, the idempotency key, is remembered
 # Accounts, ledgers, leases and holds grow while the book fits in memory_max.
 )";
   // The default assumes that the book has its file system to itself.
@@ -101,7 +100,6 @@ std::string format_config(const HostPlan& plan) {
 [journal]
 directory = )"
       << toml_string(plan.journal_directory) << R"(
-archive = true             # keeps all records, compressed, for statements and late refunds
 )";
   if (!plan.nodes.empty()) out << format_cluster_table(plan);
   out << R"(

@@ -47,10 +47,8 @@ Result<void> run_identity(Call& call) {
   if (auto entered = call.enter_to_read(Position{}); !entered) return entered;
   call.client.stamps->rely_on_close();  // Only casbook's own clients send this command.
   if (pins) call.client.pinned_incarnation = call.service.make_pin(*call.file);
-  const uint64_t window_ms = call.file->core().mapping->geometry().window_ms;
   const auto file = client::LogOutline::read(call.file->core());
-  call.reply.map(10).text("book").text(std::to_string(identify_book(call)));
-  call.reply.text("window_ms").text(std::to_string(window_ms));
+  call.reply.map(9).text("book").text(std::to_string(identify_book(call)));
   call.reply.text("position").position(file.last);
   call.reply.text("served_ms").integer(call.file->served_ms());
   call.reply.text("lineage").array(file.lineage.size());
@@ -66,11 +64,12 @@ Result<void> run_identity(Call& call) {
 Result<void> run_book(Call& call) {
   Query query{call};
   if (auto begun = begin_reading_here(query, 1, level_options_and(), {}); !begun) return begun;
-  Reply& reply = call.reply.map(6);
+  Reply& reply = call.reply.map(7);
   reply.text("book").text(std::to_string(identify_book(call)));
   reply.text("level").text(level_name(call.file->best_level()));
   reply.text("sharded").integer(slots_of(call.service).has_value());
   reply.text("reads_all").integer(call.user().has_everywhere(Right::read));
+  reply.text("may_lack_ids").integer(call.file->core().ids.may_lack_ids());
   reply.text("max_request").integer(static_cast<int64_t>(call.service.config.request.bytes));
   reply.text("ledgers");
   write_ledgers(call, {Right::read, Right::pay, Right::manage});

@@ -1,4 +1,4 @@
-// CASBOOK.USED, .PAIDBEFORE, .IDS and .TAGGED: what `casbook apply` asks before it pays.
+// CASBOOK.USED, .IDS and .TAGGED: what `casbook apply` asks before it pays.
 #include <map>
 #include <set>
 
@@ -7,7 +7,6 @@
 #include "gateway/commands/query.h"
 #include "gateway/history/payment_reply.h"
 #include "gateway/payments/visibility.h"
-#include "service/history/forgotten_payments.h"
 #include "service/history/known_ids.h"
 #include "service/ledger_service.h"
 
@@ -48,7 +47,6 @@ Result<void> begin_asking_for_ids(Query& query) {
 
 struct IdUseReport {
   book::IdAnswer answer;
-  bool is_in_window = false;
   bool is_readable = false;
   book::PayerSlot slot{};
 };
@@ -63,8 +61,7 @@ Result<std::vector<std::optional<IdUseReport>>> find_uses(const api::Core& core,
     if (book::is_unreadable(answer)) return book::spill_unreadable();
     uses.emplace_back();
     if (!answer) continue;
-    IdUseReport use{*answer, answer->position > core.ids.age().peek_horizon(),
-                    user.has_everywhere(Right::read)};
+    IdUseReport use{*answer, user.has_everywhere(Right::read)};
     if (!use.is_readable)
       if (const auto known = book.lookup(id); known && known->position.value == answer->position)
         use.is_readable = may_read_payment(core, user, *known);
@@ -91,70 +88,16 @@ Result<void> run_used(Call& call) {
       continue;
     }
     const book::IdAnswer& answer = use->answer;
-    reply.map(5 + use->slot.has_value()).text("outcome");
+    reply.map(4 + use->slot.has_value()).text("outcome");
     reply.text(answer.code == 0 ? "executed" : code_name(static_cast<Code>(answer.code)));
     reply.text("position").position({answer.position});
     reply.text("time_ms").integer(answer.time_ms);
-    reply.text("in_window").integer(use->is_in_window);
     // The hash would let a user try out the indexes of accounts.
     const bool shows_content = call.user().has_everywhere(Right::read);
     reply.text("content").text(std::to_string(shows_content ? answer.content : 0));
     if (use->slot) reply.text("slot").integer(*use->slot);
   }
   return {};
-}
-
-struct PaidBeforeReport {
-  std::string_view history = "whole";
-  std::vector<PaymentInfo> payments{};
-  std::set<std::string> hidden_ids{};
-};
-
-Result<PaidBeforeReport> find_paid_before(const std::shared_ptr<api::Core>& core, const User& user,
-                                          std::string_view list, bool has_journal) {
-  const auto ids = parse_id_list<PaymentId>("payment id", list);
-  if (!ids) return ids.error();
-  const auto forgotten = service::open_forgotten_payments(core);
-  if (!forgotten) return PaidBeforeReport{};
-  std::set<std::string> wanted;
-  for (const PaymentId& id : *ids) {
-    if (!forgotten->may_be_forgotten(id)) continue;
-    forgotten->add(id);
-    wanted.insert(id.value.canonical().text());
-  }
-  PaidBeforeReport report;
-  const auto searched = forgotten->search([&](const PaymentInfo& paid) {
-    const std::string id = paid.id.value.canonical().text();
-    if (!wanted.contains(id)) return true;
-    if (may_read_payment(*core, user, paid))
-      report.payments.push_back(paid);
-    else
-      report.hidden_ids.insert(id);
-    return report.payments.size() <= kListItemsMax;
-  });
-  if (!searched)
-    return has_journal ? Result<PaidBeforeReport>(searched.error()) : PaidBeforeReport{"none"};
-  report.history = std::array{"whole", "partial", "gap"}[static_cast<size_t>(*searched)];
-  if (report.payments.size() > kListItemsMax)
-    return base::bad_argument("these IDs were paid more than 8192 times. Ask for fewer at once");
-  return report;
-}
-
-Result<void> run_paid_before(Call& call) {
-  Query query{call};
-  if (auto begun = begin_asking_for_ids(query); !begun) return begun;
-  const auto report = offload_with_user(
-      call, call.service.search_jobs,
-      [list = std::string(call.words[1]), has_journal = call.file->best_level() != Level::memory](
-          const auto& core, const User& user) {
-        return find_paid_before(core, user, list, has_journal);
-      });
-  if (!report) return report.error();
-  call.reply.map(3).text("history").text(report->history);
-  call.reply.text("hidden").array(report->hidden_ids.size());
-  for (const std::string& id : report->hidden_ids) call.reply.text(id);
-  call.reply.text("payments");
-  return write_payment_details(call, report->payments);
 }
 
 struct IdPage {
@@ -215,11 +158,10 @@ Result<void> run_ids(Call& call) {
   reply.text("oldest").position(or_none(page->oldest));
   reply.text("ids").array(page->ids.size());
   for (const auto& [position, known] : page->ids) {
-    reply.map(6).text("id").text(known.id.value.text());
+    reply.map(5).text("id").text(known.id.value.text());
     reply.text("executed").integer(known.is_executed);
     reply.text("position").position(position);
     reply.text("time_ms").integer(known.time_ms);
-    reply.text("in_window").integer(known.is_in_window);
     reply.text("content").text(std::to_string(known.content));
   }
   return {};
@@ -255,17 +197,14 @@ Result<void> run_tagged(Call& call) {
           const auto& core, const User&) { return read_tagged(core, list, from); });
   if (!page) return page.error();
   const bool is_full = page->payments.size() >= kTaggedInPageMax;
-  call.reply.map(4).text("next").position({is_full ? page->payments.back().position.value + 1 : 0});
+  call.reply.map(3).text("next").position({is_full ? page->payments.back().position.value + 1 : 0});
   call.reply.text("payments");
   if (auto written = write_payment_details(call, page->payments); !written) return written;
-  call.reply.text("gap_lsn").text(std::to_string(page->gap.last_lsn));
-  return answered(call.reply.text("gap_in_archive")
-                      .integer(page->gap.last_lsn != 0 && page->gap.is_in_archive));
+  return answered(call.reply.text("gap_lsn").text(std::to_string(page->gap.last_lsn)));
 }
 
 constexpr Command kIdCommands[] = {
     {"casbook.used", -2, run_used},
-    {"casbook.paidbefore", -2, run_paid_before},
     {"casbook.ids", -3, run_ids},
     {"casbook.tagged", -2, run_tagged},
 };

@@ -57,7 +57,7 @@ Result<void> run_find_payment(Call& call) {
   if (!whole) return whole.error();
   const api::FoundPayment& found = whole->report.found;
   if (!whole->is_readable_in(call)) return call.user().lacks(Right::read);
-  call.reply.map(5 + whole->slot_of_id.has_value());
+  call.reply.map(4 + whole->slot_of_id.has_value());
   if (whole->slot_of_id) call.reply.text("slot").integer(*whole->slot_of_id);
   call.reply.text("found");
   if (auto written = write_payment_details(call, found.payment, whole->find_past()); !written)
@@ -69,10 +69,7 @@ Result<void> run_find_payment(Call& call) {
   if (auto written = write_refunded(call, found.payment, sums); !written) return written;
   call.reply.text("leases");
   write_readable_guards(call, whole->report);
-  call.reply.text("refused_later");
-  if (!found.refused_later || !may_read_payment(call, *found.refused_later))
-    return answered(call.reply.nil());
-  return write_payment_details(call, *found.refused_later);
+  return {};
 }
 
 using PageBounds = service::PeriodBounds;  // with what is left of the period after the page

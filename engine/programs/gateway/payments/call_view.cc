@@ -18,8 +18,6 @@ namespace {
 // need not catch up to refund it, because the leader checks everything else.
 bool has_final_payment(const BookFile& file, const PaymentId& id) {
   const commit::Store& store = file.core().store;
-  const std::chrono::milliseconds window(store.mapping().geometry().window_ms);
-  if (window != kWindowForever && id.value.own_time_ms() < 0) return false;
   const Position durable = log::durable_position(store);
   const auto found = file.book().lookup(id);
   return found && found->executed && found->position <= durable;

@@ -80,25 +80,27 @@ GroupStates read_group_states(CommandContext& context, bool weighs) {
   return found;
 }
 
-MoveObstacles find_obstacles(uint32_t group, const GroupStates& found, const Owners& planned) {
-  MoveObstacles obstacles;
+std::vector<std::string> find_obstacles(uint32_t group, const GroupStates& found,
+                                        const Owners& planned) {
+  std::vector<std::string> obstacles;
   if (!has_room_figures(found.own_weights.at(group))) return obstacles;
   const sharding::FreeCapacity& room = found.own_weights.at(group).room;
   Arrivals needed = count_arrivals(group, found, planned);
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
     if (found.owners[slot] != group || planned[slot] == group) continue;
     needed.ledgers.insert(room.ledgers.begin(), room.ledgers.end());
-    obstacles.wait = room.wait;
+    if (!room.obstacle.empty())
+      obstacles.push_back("group " + std::to_string(group) +
+                          " cannot give up slots: " + room.obstacle);
     break;
   }
   for (const std::string& ledger : room.transits) needed.ledgers.erase(ledger);
   const auto compare = [&](uint64_t count, uint64_t free, const std::string& what,
                            const char* option) {
     if (count <= free) return;
-    obstacles.lasting.push_back("group " + std::to_string(group) + " needs room for " +
-                                std::to_string(count) + " more " + what + ", but has room for " +
-                                std::to_string(free) + ". Enlarge it with casbook resize " +
-                                option);
+    obstacles.push_back("group " + std::to_string(group) + " needs room for " +
+                        std::to_string(count) + " more " + what + ", but has room for " +
+                        std::to_string(free) + ". Enlarge it with casbook resize " + option);
   };
   compare(needed.accounts + needed.ledgers.size(), room.free_accounts,
           "accounts, which includes a transit account for each ledger", "--accounts");

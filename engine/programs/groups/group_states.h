@@ -17,12 +17,9 @@ struct GroupStates {
 };
 GroupStates read_group_states(CommandContext& context, bool weighs);
 
-// What keeps slots from moving to or from one group.
-struct MoveObstacles {
-  std::vector<std::string> lasting;
-  std::string wait;  // it ends by itself
-};
+// Returns what keeps slots from moving to or from one group.
 // Precondition: `found` was weighed, and has no failures.
-MoveObstacles find_obstacles(uint32_t group, const GroupStates& found, const Owners& planned);
+std::vector<std::string> find_obstacles(uint32_t group, const GroupStates& found,
+                                        const Owners& planned);
 
 }  // namespace casbook::groups

@@ -124,12 +124,9 @@ Result<MovePlan> make_plan(CommandContext& context) {
   std::vector<std::string> remarks;
   bool is_possible = true;
   for (const auto& [group, hosts] : context.layout.groups) {
-    const MoveObstacles obstacles = find_obstacles(group, found, planned);
-    is_possible &= obstacles.lasting.empty();
-    for (const std::string& obstacle : obstacles.lasting)
-      remarks.push_back("obstacle: " + obstacle);
-    if (!obstacles.wait.empty())
-      remarks.push_back("group " + std::to_string(group) + " has to wait: " + obstacles.wait);
+    const std::vector<std::string> obstacles = find_obstacles(group, found, planned);
+    is_possible &= obstacles.empty();
+    for (const std::string& obstacle : obstacles) remarks.push_back("obstacle: " + obstacle);
     table.add({{"group", group},
                {"slots", std::ranges::count(found.owners, group)},
                {"load_percent", percent_of(group, found.owners, loads)},
@@ -139,8 +136,7 @@ Result<MovePlan> make_plan(CommandContext& context) {
                {"planned_payments", sum_of(group, planned, found.weights.payments)},
                {"planned_load_percent", percent_of(group, planned, loads)},
                {"planned_ranges", ranges_of(group, planned)},
-               {"obstacles", obstacles.lasting},
-               {"wait", obstacles.wait}});
+               {"obstacles", obstacles}});
   }
   table.finish();
   cli::flush_output();

@@ -55,18 +55,11 @@ Result<sharding::DeploymentAudit> audit_when_independent(CommandContext& context
 }
 
 // The heir must keep the history as safely as any group does.
-Result<uint32_t> choose_heir(const CommandContext& context, const Books& books, uint32_t group) {
-  const auto histories =
-      sharding::ask_all(context.link, context.layout, sharding::DescribeHistory{}, kAnswerTimeout);
-  if (!histories) return histories.error();
+uint32_t choose_heir(const Books& books, uint32_t group) {
   const auto rank = [&](const Books::value_type& one) {
-    return std::tuple(one.first != group, histories->at(one.first).has_archive,
-                      one.second.terms.is_replicated);
+    return std::pair(one.first != group, one.second.terms.is_replicated);
   };
-  const uint32_t heir = std::ranges::max_element(books, {}, rank)->first;
-  if (histories->at(heir).has_archive || !histories->at(group).has_archive) return heir;
-  return base::bad_argument(
-      "no other group has an archive, so none could keep this group's history");
+  return std::ranges::max_element(books, {}, rank)->first;
 }
 
 // The timeout applies to each page, because the copy takes as long as the history is large.
@@ -98,9 +91,8 @@ Result<cli::ExitCode> remove_group(CommandContext& context) {
   uint32_t told_heir = 0;
   for (const auto& [other, book] : audit->books)
     if (book.groups.contains(*group)) told_heir = std::max(told_heir, book.groups.at(*group).heir);
-  const auto heir = told_heir != 0 ? told_heir : choose_heir(context, audit->books, *group);
-  if (!heir) return heir.error();
-  sharding::HistoryTransfer transfer(context.link, layout.cluster, *group, *heir);
+  const uint32_t heir = told_heir != 0 ? told_heir : choose_heir(audit->books, *group);
+  sharding::HistoryTransfer transfer(context.link, layout.cluster, *group, heir);
 
   if (auto copied = told_heir != 0 ? Result<void>() : transfer_history(context, transfer); !copied)
     return copied.error();
@@ -112,14 +104,14 @@ Result<cli::ExitCode> remove_group(CommandContext& context) {
   catch_up(layout, audit->books);
   layout.groups[*group] = hosts;
   ++layout.revision;
-  const sharding::Admit news{{{*group, {"", layout.revision, *heir}}}, {{*group, layout.revision}}};
+  const sharding::Admit news{{{*group, {"", layout.revision, heir}}}, {{*group, layout.revision}}};
   if (auto told = sharding::ask_all(context.link, layout, news, kAnswerTimeout); !told)
     return told.error();
   layout.groups.erase(*group);
   if (auto written = context.etcd.write(layout, context.stored); !written) return written.error();
   cli::print_object({{"removed", *group},
                      {"revision", layout.revision},
-                     {"heir", *heir},
+                     {"heir", heir},
                      {"missing_records", transfer.count_missing_records()}},
                     context.as_json);
   return cli::ExitCode::done;

@@ -68,7 +68,7 @@ class Crossings {
   Result<void> finish(const book::PeerIdentity& target, const Credit& credit,
                       const Decision& decision);
   // Books the debit of a payment that `target` has credited and this book has lost. Does nothing
-  // if the ID has been executed. Errors: account_missing, and the window's errors.
+  // if the ID has been executed. Errors: account_missing, and those of a new payment ID.
   Result<void> restore_debit(const book::PeerIdentity& target, const Credit& credit);
 
   // Returns the same for each call with one attempt. Errors, after which it is undecided:

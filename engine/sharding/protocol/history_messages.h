@@ -86,14 +86,6 @@ struct ReadPastBalance {
 
 // The rest is for the removal of a group, which inheritance.h describes.
 
-struct HistorySettings {
-  bool has_archive = false;
-};
-
-struct DescribeHistory {
-  using Answer = HistorySettings;
-};
-
 // What one inherited record says.
 struct InheritedRecord {
   enum class Kind { payment, internal_step, handover, opening, gap, end } kind = Kind::payment;

@@ -88,10 +88,10 @@ CASBOOK_FIELDS(MovedLease, of.name, of.value, of.remaining_ms, of.grace_ms, of.u
 CASBOOK_FIELDS(MovedSums, of.slot, of.hash, of.sums)
 CASBOOK_FIELDS(SlotContents, of.accounts, of.holds, of.ids, of.leases, of.date_floor_ms, of.refunds)
 CASBOOK_FIELDS(FreeCapacity, of.free_accounts, of.free_holds, of.free_ids, of.used_ids, of.ledgers,
-               of.transits, of.wait)
+               of.transits, of.obstacle)
 CASBOOK_FIELDS(SlotWeights, of.accounts, of.payments, of.holds, of.former_accounts, of.room)
 CASBOOK_FIELDS(SlotRun, of.first, of.last, of.group, of.epoch)
-CASBOOK_FIELDS(GroupSettings, of.window_ms, of.best_level, of.is_replicated, of.scales)
+CASBOOK_FIELDS(GroupSettings, of.best_level, of.is_replicated, of.scales)
 CASBOOK_FIELDS(AdmissionState, of.incarnation, of.is_admitted, of.own, of.known)
 CASBOOK_FIELDS(Admit, of.groups, of.admissions, of.incarnation)
 CASBOOK_FIELDS(Description, of.cluster, of.changes, of.accounts, of.group, of.membership, of.move,
@@ -152,7 +152,6 @@ CASBOOK_FIELDS(InheritedRecord, of.kind, of.position, of.time_ms, of.payment, of
 CASBOOK_FIELDS(ExportItem, of.number, of.group, of.tags, of.inherited_record)
 CASBOOK_FIELDS(ExportPage, of.edition, of.items, of.next_lsn, of.missing_records)
 CASBOOK_FIELDS(ReadHistoryExport, of.first_lsn)
-CASBOOK_FIELDS(HistorySettings, of.has_archive)
 CASBOOK_FIELDS(Inherited, of.number)
 CASBOOK_FIELDS(Inherit, of.group, of.edition, of.after, of.items)
 

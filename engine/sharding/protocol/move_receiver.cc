@@ -98,8 +98,7 @@ Result<void> take_move_step(PinnedSession& session, const MoveStep& step, uint32
       !std::ranges::all_of(step.contents.holds, is_hold) ||
       !std::ranges::all_of(step.contents.refunds, is_slot, &MovedSums::slot))
     return base::bad_argument("malformed step of a slot move");
-  // Check with every page too, because a resize may change the window during the copy.
-  if (step.kind == MoveStep::Kind::receive || step.kind == MoveStep::Kind::write) {
+  if (step.kind == MoveStep::Kind::receive) {
     const uint32_t own = session.slots().head().group;
     auto same =
         check_same_settings(step.source, step.terms, own, read_group_settings(session.core()));

@@ -157,11 +157,6 @@ Result<ExportPage> read_history_export(history::BookHistory& history,
     page.missing_records += gap.last_lsn + 1 - gap.first_lsn;
     if (gap.first_lsn <= first && first <= gap.last_lsn) writer.add_gap(gap);
   }
-  if (page.missing_records != 0 && timeline.core().store.is_replicated() &&
-      !timeline.contents().is_archive_active)
-    return base::bad_argument(
-        "its leader has no archive, so other hosts may have records that it lacks. Enable the "
-        "archive");
   Result<void> added;
   const auto read = timeline.read(records, [&](const log::Record& record) {
     const uint64_t lsn = record.position.lsn();

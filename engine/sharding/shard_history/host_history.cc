@@ -92,8 +92,6 @@ template <class Question>
 Result<Answer> HostHistory::answer_question(const Question& question) {
   if constexpr (std::is_same_v<Question, ReadHistoryExport>) {
     return as_answer(read_history_export(*history_, question));
-  } else if constexpr (std::is_same_v<Question, DescribeHistory>) {
-    return Answer(HistorySettings{history_->timeline().contents().is_archive_active});
   } else if constexpr (requires(GroupHistory& history) { ask_history(history, question); }) {
     const TimedHistory search{*history_, base::monotonic_ns() + timeout_.count() * base::kNsPerMs};
     const book::SlotTable table(core_->store);

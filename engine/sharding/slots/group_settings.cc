@@ -3,16 +3,11 @@
 #include "api/core.h"
 #include "base/clock.h"
 #include "base/error.h"
-#include "base/window.h"
 #include "log/growth.h"
 
 namespace casbook::sharding {
 
 namespace {
-
-std::string describe_window(const GroupSettings& terms) {
-  return base::format_window(std::chrono::milliseconds(terms.window_ms));
-}
 
 std::string describe_level(const GroupSettings& terms) {
   return terms.best_level == Level::memory ? "memory (no journal)" : "durable";
@@ -21,9 +16,7 @@ std::string describe_level(const GroupSettings& terms) {
 }  // namespace
 
 GroupSettings read_group_settings(const api::Core& core) {
-  return {.window_ms = core.mapping->geometry().window_ms,
-          .best_level = api::best_level(core),
-          .is_replicated = core.store.is_replicated()};
+  return {.best_level = api::best_level(core), .is_replicated = core.store.is_replicated()};
 }
 
 std::map<std::string, uint32_t> read_scales(const api::Core& core) {
@@ -42,7 +35,6 @@ std::vector<std::string> list_mismatches(uint32_t group, const GroupSettings& te
     mismatches.push_back(what + " is " + one + " in group " + std::to_string(group) + " but " +
                          another + " in group " + std::to_string(other_group));
   };
-  compare("the window", describe_window(terms), describe_window(other));
   compare("the best level", describe_level(terms), describe_level(other));
   for (const auto& [ledger, scale] : terms.scales)
     if (const auto found = other.scales.find(ledger); found != other.scales.end())

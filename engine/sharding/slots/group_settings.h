@@ -11,7 +11,6 @@
 namespace casbook::sharding {
 
 struct GroupSettings {
-  uint64_t window_ms = 0;
   Level best_level = Level::memory;
   bool is_replicated = false;
   std::map<std::string, uint32_t> scales{};  // by ledger; empty if they were not asked for
@@ -21,7 +20,7 @@ struct GroupSettings {
 GroupSettings read_group_settings(const api::Core& core);
 std::map<std::string, uint32_t> read_scales(const api::Core& core);
 
-// Returns one sentence for each difference that could pay twice, lose money or strand an account.
+// Returns one sentence for each difference that could lose money or strand an account.
 std::vector<std::string> list_mismatches(uint32_t group, const GroupSettings& terms,
                                          uint32_t other_group, const GroupSettings& other);
 // Fails with bad_argument, naming each mismatch.

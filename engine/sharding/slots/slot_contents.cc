@@ -44,19 +44,12 @@ Result<bool> SlotLoader::load(SlotContents& contents) {
       accounts_.accounts_opened());
   if (!is_sound)
     return base::error_of(Code::damaged, "an account cannot be read. Run casbook fsck");
-  bool knows_all = true;
   int64_t gone_ms = 0;
   changes_.visit(CellTable::payments, [&](uint64_t index) {
-    knows_all &= load_bucket(index, head.placed, contents, gone_ms);
+    gone_ms = std::max(gone_ms, load_bucket(index, head.placed, contents));
   });
   if (auto loaded = load_spilled(head.placed, gone_ms, contents); !loaded) return loaded.error();
-  const auto knows_unplaced = knows_all ? load_unplaced(head.placed, contents) : false;
-  if (!knows_unplaced) return knows_unplaced.error();
-  if (!*knows_unplaced) return refuse_unplaced_ids(store_);
-  // A hold that has ended since may have given its cell to another.
-  if (changes_.since().value != 0 && age_.peek_horizon() > changes_.since().value)
-    return base::error_of(Code::overrun,
-                          "copying the slots took longer than the window for payment IDs");
+  if (auto loaded = load_unplaced(head.placed, contents); !loaded) return loaded.error();
   return !had_crossings && crossings_.empty();
 }
 
@@ -91,7 +84,7 @@ void SlotLoader::load_hold(uint32_t index, SlotContents& contents) {
   const book::HoldTable table(store_, tables_, &writer_.executor());
   const book::HoldCell cell = table.read(index);
   crossings_.erase(index);
-  if (index == 0 || table.is_free(cell, age_.horizon())) return;
+  if (index == 0 || table.is_free(cell)) return;
   if (cell.is_crossing() && concerns_slots(cell)) crossings_.insert(index);
   if (cell.is_hold() && cell.payee_group() == 0 && is_loaded(cell.account()))
     contents.holds.push_back(describe_hold(cell));
@@ -131,16 +124,8 @@ MovedHold SlotLoader::describe_hold(const book::HoldCell& cell) const {
           .captured_in_parts = parts};
 }
 
-bool SlotLoader::has_expired(const MovedId& id) const {
-  return id.answer.position <= age_.horizon() &&
-         book::date_of(id.form, age_.date_ms() + kFutureToleranceMs) < age_.horizon_date_ms();
-}
-
 void SlotLoader::load_id(const MovedId& id, uint64_t placed, SlotContents& contents) {
-  if (has_expired(id)) {
-    const int64_t date_ms = book::date_of(id.form, age_.date_ms() + kFutureToleranceMs);
-    contents.date_floor_ms = std::max(contents.date_floor_ms, date_ms);
-  } else if (id.answer.position <= placed) {
+  if (id.answer.position <= placed) {
     if (changes_.since().value == 0) unplaced_.add(id.answer.position);
   } else if (slots_[book::slot_in_content(id.answer.content)] &&
              id.answer.code != book::kCrossing && id.answer.position > changes_.since().value &&
@@ -150,41 +135,32 @@ void SlotLoader::load_id(const MovedId& id, uint64_t placed, SlotContents& conte
 }
 
 // Loads IDs from before the book joined. They never change, so only the first load needs them.
-Result<bool> SlotLoader::load_unplaced(uint64_t placed, SlotContents& contents) const {
-  if (changes_.since().value != 0 || unplaced_.count == 0) return true;
+Result<void> SlotLoader::load_unplaced(uint64_t placed, SlotContents& contents) const {
+  if (changes_.since().value != 0 || unplaced_.count == 0) return {};
   std::vector<MovedId> ids;
   uint64_t count = 0;
   const auto take = [&](const book::IdForm& form, const book::IdAnswer& answer) {
-    if (has_expired({form, answer})) return;
     ++count;
     if (slots_[book::slot_in_content(answer.content)]) ids.push_back({form, answer});
   };
   const auto read = place_ids(store_, tables_, records_, {unplaced_.oldest, {placed}}, take);
-  if (!read) return read.error().code == Code::past_missing ? Result<bool>(false) : read.error();
+  if (!read && read.error().code != Code::past_missing) return read;
+  if (!read || count < unplaced_.count) return refuse_unplaced_ids();
   contents.ids.insert(contents.ids.begin(), ids.begin(), ids.end());
-  return count >= unplaced_.count;
+  return {};
 }
 
-bool SlotLoader::load_bucket(uint64_t index, uint64_t placed, SlotContents& contents,
-                             int64_t& gone_ms) {
+int64_t SlotLoader::load_bucket(uint64_t index, uint64_t placed, SlotContents& contents) {
   const commit::IdBucket& shape = tables_.id_bucket();
   commit::CellImage bucket;
   commit::peek_cell(store_, tables_.payments(index), shape.words, bucket);
-  const int64_t latest_ms = age_.date_ms() + kFutureToleranceMs;
-  const auto own_gone_ms = static_cast<int64_t>(bucket.value[book::kGone]);
-  // GONE may date from a clock that was far ahead. After a window, treat it as PaymentIds does.
-  const bool is_ahead = own_gone_ms > latest_ms;
   const uint64_t spilled = book::find_spilled_word(store_, tables_).load_relaxed();
-  const bool knows_all =
-      !is_ahead || spilled != 0 || bucket.word_version[book::kGone] <= age_.horizon();
-  gone_ms = std::max(gone_ms, is_ahead && spilled == 0 ? age_.horizon_date_ms() + kFutureToleranceMs
-                                                       : own_gone_ms);
   book::visit_ids(bucket, shape, [&](uint32_t entry) {
     const MovedId id{book::whole_form_of(bucket, entry, shape.entries),
                      book::answer_of(bucket, entry)};
     if (id.answer.position > spilled) load_id(id, placed, contents);
   });
-  return knows_all;
+  return static_cast<int64_t>(bucket.value[book::kGone]);
 }
 
 Result<void> SlotLoader::load_spilled(uint64_t placed, int64_t gone_ms, SlotContents& contents) {
@@ -197,13 +173,13 @@ Result<void> SlotLoader::load_spilled(uint64_t placed, int64_t gone_ms, SlotCont
         if (entry.is_id()) return load_id({entry.form(), book::answer_of(entry)}, placed, spilled);
         const book::HoldCell cell = book::cell_of(entry);
         if (cell.slot_of_refunds()) load_refunds(cell, refunds[entry.position()]);
-        if (cell.is_hold() && entry.position() > age_.horizon() && is_loaded(cell.account()))
+        if (cell.is_hold() && is_loaded(cell.account()))
           holds.emplace(entry.position(), describe_hold(cell));
       });
   if (!forgotten_ms) return forgotten_ms.error();
-  // In a book that spills, GONE also covers the ids on disk, which move with their slots.
-  contents.date_floor_ms = std::max(
-      {contents.date_floor_ms, spilled.date_floor_ms, has_spilled ? *forgotten_ms : gone_ms});
+  // The target must refuse the dated IDs that this book lost before its conversion. In a book that
+  // spills, GONE also covers the IDs on disk, which move with their slots.
+  contents.date_floor_ms = std::max(contents.date_floor_ms, has_spilled ? *forgotten_ms : gone_ms);
   // Spilled items go first, because they are older and later items overwrite earlier ones.
   std::ranges::sort(spilled.ids, {}, [](const MovedId& id) { return id.answer.position; });
   for (const auto& [position, hold] : holds) spilled.holds.push_back(hold);

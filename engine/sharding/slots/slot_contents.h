@@ -87,8 +87,7 @@ class SlotLoader {
 
   // Fills `contents`. Returns true if no crossing was open in these slots during the call. The copy
   // is then complete, provided that the previous call also came after the fence.
-  // Errors: payment_window_full if the book has IDs whose slots it cannot determine, overrun if the
-  // previous call was more than a window ago.
+  // Errors: refuse_unplaced_ids(); backpressure if the IDs on disk cannot be read; damaged.
   Result<bool> load(SlotContents& contents);
 
  private:
@@ -99,13 +98,12 @@ class SlotLoader {
   MovedHold describe_hold(const book::HoldCell& cell) const;
   bool concerns_slots(const book::HoldCell& crossing) const;
   void load_refunds(const book::HoldCell& cell, std::vector<MovedSums>& refunds) const;
-  bool has_expired(const MovedId& id) const;
   void load_id(const MovedId& id, uint64_t placed, SlotContents& contents);
   // Precondition: the tables have been read, and `gone_ms` is the greatest GONE in them.
   Result<void> load_spilled(uint64_t placed, int64_t gone_ms, SlotContents& contents);
-  // These two return false if they cannot determine whether some ID belongs to these slots.
-  bool load_bucket(uint64_t index, uint64_t placed, SlotContents& contents, int64_t& gone_ms);
-  Result<bool> load_unplaced(uint64_t placed, SlotContents& contents) const;
+  // Returns the bucket's GONE.
+  int64_t load_bucket(uint64_t index, uint64_t placed, SlotContents& contents);
+  Result<void> load_unplaced(uint64_t placed, SlotContents& contents) const;
 
   log::LogWriter& writer_;
   const commit::Store& store_;

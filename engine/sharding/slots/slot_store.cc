@@ -7,7 +7,7 @@
 #include "base/quote.h"
 #include "book/accounts/shown_payments.h"
 #include "book/ids/id_entry.h"
-#include "book/ids/window_fill.h"
+#include "book/ids/table_fill.h"
 #include "book/pay/pay.h"
 #include "book/pay/refunded_sums.h"
 #include "book/spill/spill_state.h"
@@ -65,8 +65,8 @@ Result<void> SlotStore::converge(uint32_t slot, const std::function<Result<Plann
 }
 
 Result<void> SlotStore::write(const SlotContents& contents) {
-  if (!contents.ids.empty() && !book::can_spill(store_, tables_) &&
-      book::estimate_window_share(store_) > kMovedIdsShareMax)
+  if (!contents.ids.empty() && !book::can_spill(store_) &&
+      book::estimate_id_share(store_) > kMovedIdsShareMax)
     return base::error_of(Code::payment_window_full,
                           "the target group has no room for the payment IDs of the slots");
   for (const MovedAccount& account : contents.accounts)

@@ -4,7 +4,7 @@
 
 #include "book/accounts/slot_check.h"
 #include "book/ids/id_entry.h"
-#include "book/ids/window_fill.h"
+#include "book/ids/table_fill.h"
 #include "book/pay/hold_reading.h"
 #include "book/spill/spill_state.h"
 #include "slots/cell_changes.h"
@@ -40,11 +40,10 @@ void weigh_accounts(const api::Core& core, SlotWeights& weights) {
 
 void weigh_holds(const api::Core& core, SlotWeights& weights) {
   const book::HoldTable table(core.store, core.tables);
-  const uint64_t horizon = book::Age(core.store, core.tables).peek_horizon();
-  const bool spills = book::can_spill(core.store, core.tables);
+  const bool spills = book::can_spill(core.store);
   uint64_t used = 0;
   table.visit_all([&](const book::HoldCell& cell) {
-    if (table.is_free(cell, horizon) || (spills && cell.is_spillable())) return true;
+    if (table.is_free(cell) || (spills && cell.is_spillable())) return true;
     ++used;
     if (const auto slot = cell.slot_of_refunds()) ++weights.holds[*slot];
     if (cell.is_hold() && cell.account() < core.tables.account_count())
@@ -56,7 +55,6 @@ void weigh_holds(const api::Core& core, SlotWeights& weights) {
 }
 
 UnplacedIds weigh_ids(const api::Core& core, uint64_t placed, SlotWeights& weights) {
-  const uint64_t horizon = book::Age(core.store, core.tables).peek_horizon();
   const commit::IdBucket& shape = core.tables.id_bucket();
   UnplacedIds unplaced;
   CellChanges all(core.store);
@@ -66,22 +64,35 @@ UnplacedIds weigh_ids(const api::Core& core, uint64_t placed, SlotWeights& weigh
     commit::peek_cell(core.store, core.tables.payments(index), shape.words, bucket);
     book::visit_ids(bucket, shape, [&](uint32_t entry) {
       const book::IdAnswer answer = book::answer_of(bucket, entry);
-      if (answer.position <= horizon) return;
       if (answer.position <= placed) return unplaced.add(answer.position);
       ++weights.payments[book::slot_in_content(answer.content)];
     });
   });
-  // IDs on disk are not listed here, so each record of the window has to be there.
-  if (horizon < placed && book::find_spilled_word(core.store, core.tables).load_relaxed() > horizon)
-    unplaced.add(horizon + 1);
   const auto capacity = static_cast<double>(core.mapping->geometry().payments);
-  const double share = book::estimate_window_fill(core.store).share;
+  const double share = book::estimate_id_share(core.store, book::SampledBuckets::close);
   weights.room.used_ids = static_cast<uint64_t>(share * capacity);
   weights.room.free_ids =
-      book::can_spill(core.store, core.tables)
+      book::can_spill(core.store)
           ? UINT64_MAX
           : static_cast<uint64_t>(std::max(kMovedIdsShareMax - share, 0.0) * capacity);
   return unplaced;
+}
+
+// Returns whether this host has the record of each ID from before the join. `unplaced` are those in
+// the table. The runs are read only if some record from that time is missing.
+bool has_unplaced_records(const api::Core& core, const RecordSource& records, uint64_t placed,
+                          UnplacedIds unplaced) {
+  const auto has_records_from = [&](Position first) {
+    return static_cast<bool>(records({first, {placed}}, [](auto&) { return false; }));
+  };
+  if (book::find_spilled_word(core.store, core.tables).load_relaxed() != 0) {
+    if (has_records_from(Position::of(1, commit::kFirstLsn))) return true;
+    // A run that cannot be read fails the move itself, until the daemon has repaired it.
+    (void)book::visit_spilled(core.store, 0, [&](const book::SpillEntry& entry) {
+      if (entry.is_id() && entry.position() <= placed) unplaced.add(entry.position());
+    });
+  }
+  return unplaced.count == 0 || has_records_from(unplaced.oldest);
 }
 
 }  // namespace
@@ -94,9 +105,8 @@ SlotWeights weigh_slots(const api::Core& core, const RecordSource& records) {
   weigh_accounts(core, weights);
   weigh_holds(core, weights);
   const UnplacedIds unplaced = weigh_ids(core, head.placed, weights);
-  if (unplaced.count != 0 &&
-      !records({unplaced.oldest, {head.placed}}, [](auto&) { return false; }))
-    weights.room.wait = refuse_unplaced_ids(core.store).detail;
+  if (!has_unplaced_records(core, records, head.placed, unplaced))
+    weights.room.obstacle = refuse_unplaced_ids().detail;
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
     if (table.state(slot).group == head.group) continue;
     weights.former_accounts[slot] = std::exchange(weights.accounts[slot], 0);

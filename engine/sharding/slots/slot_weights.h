@@ -9,7 +9,7 @@
 namespace casbook::sharding {
 
 // A book that does not move IDs to disk takes other groups' IDs only up to this share of its
-// window, so that its own payments go on.
+// table, so that its own payments go on.
 constexpr double kMovedIdsShareMax = 0.9;
 
 struct FreeCapacity {
@@ -18,12 +18,12 @@ struct FreeCapacity {
   uint64_t used_ids = 0;                // in the same unit, of which a long ID takes five
   std::vector<std::string> ledgers{};   // that its accounts use
   std::vector<std::string> transits{};  // the ledgers that have their transit account
-  std::string wait{};                   // why no slot can leave it yet
+  std::string obstacle{};               // why no slot can leave it
 };
 
 // Each vector has an entry for each slot.
 struct SlotWeights {
-  // Of the slots that the book serves: the accounts, and the payments of the window in memory.
+  // Of the slots that the book serves: the accounts, and the payment IDs in memory.
   std::vector<uint64_t> accounts, payments;
   std::vector<uint64_t> holds{};            // their cells that a move would copy
   std::vector<uint64_t> former_accounts{};  // of the other slots, which need no room if they return

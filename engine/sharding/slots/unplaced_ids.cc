@@ -1,7 +1,6 @@
 #include "slots/unplaced_ids.h"
 
 #include "base/error.h"
-#include "base/window.h"
 #include "book/accounts/slot_check.h"
 #include "book/spill/spill_state.h"
 #include "log/log_reader.h"
@@ -40,21 +39,11 @@ std::optional<uint64_t> find_placed_content(const commit::Store& store, const bo
 
 }  // namespace
 
-Error refuse_unplaced_ids(const commit::Store& store) {
-  const std::chrono::milliseconds window(store.mapping().geometry().window_ms);
-  const std::string cause =
-      "the book has payment IDs from before it joined the sharded deployment"
-      " whose records this host lacks, or IDs from a time when its clock was wrong";
-  if (window == kWindowForever)
-    return base::error_of(Code::payment_window_full,
-                          cause +
-                              ". Its window is forever, so its slots can move only after all "
-                              "groups have been given a window that those IDs have left");
-  return base::error_of(Code::payment_window_full,
-                        cause + ". Its slots can move once those IDs have left the window of " +
-                            base::format_window(window) +
-                            ", normally about that long after it joined. The move then continues "
-                            "by itself");
+Error refuse_unplaced_ids() {
+  return base::error_of(Code::past_missing,
+                        "the book has payment IDs from before it joined the sharded deployment, "
+                        "and this host lacks their records. Its slots can move only while its "
+                        "leader has that history");
 }
 
 RecordSource records_in_ring(const commit::Store& store) {
@@ -77,7 +66,7 @@ Result<void> place_ids(const commit::Store& store, const book::Tables& tables,
       book::PaymentIds::Key key;
       ids.make_key(payment.id, key);
       auto answer = book::has_own_id(payment)
-                        ? ids.find(key, {0, range.last.value, book::IdScope::kOlder})
+                        ? ids.find(key, {0, record.position.value, book::IdScope::kOlder})
                         : std::nullopt;
       is_readable &= !book::is_unreadable(answer);
       if (!answer || answer->position != record.position.value) continue;

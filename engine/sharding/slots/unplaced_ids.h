@@ -9,8 +9,8 @@
 
 namespace casbook::sharding {
 
-// Begins the detail of a payment_window_full that is not about a lack of space.
-Error refuse_unplaced_ids(const commit::Store& store);
+// Returns the past_missing of a book that cannot tell the slots of all its IDs.
+Error refuse_unplaced_ids();
 
 struct UnplacedIds {
   uint64_t count = 0;
@@ -33,7 +33,8 @@ using RecordSource = std::function<Result<void>(RecordRange range, const RecordS
 RecordSource records_in_ring(const commit::Store& store);
 
 // Calls `take` for each ID that one of the records has answered and that the book still has, with
-// the content that a sharded book would have stored. Precondition: the accounts are named.
+// the content that a sharded book would have stored. An ID that was paid twice before the book's
+// conversion is passed twice, in order. Precondition: the accounts are named.
 using TakeId = std::function<void(const book::IdForm&, const book::IdAnswer&)>;
 Result<void> place_ids(const commit::Store& store, const book::Tables& tables,
                        const RecordSource& records, RecordRange range, const TakeId& take);

@@ -4,7 +4,6 @@
 
 #include "daemon/serving/resize_request.h"
 #include "support/group_books.h"
-#include "unit/support/aging.h"
 
 namespace casbook::groups_crossings_test {
 namespace {
@@ -129,23 +128,12 @@ TEST_F(Crossing, ClientsCannotEndItsHoldOrUseATransitAccount) {
   EXPECT_EQ(funds(), "69/30 1/0");
 }
 
-TEST_F(Crossing, IsCreditedOnceEvenIfTheReplyComesAfterBothIdWindows) {
+TEST_F(Crossing, IsCreditedOnceEvenIfTheReplyComesAfterAMonth) {
   send("p", 30);
   lose(Fate::answer_lost);
   (void)books->deliver();
-  books->open("{bob}x", kNoLimits);
-  const auto has_id = [&] { return group(1).pinned_session->core().ids.find(payment_id("p")); };
-  // Whatever may be evicted is. Long IDs take the first expired entries of their buckets.
-  for (uint64_t n = 1; n < 700 || (has_id() && n < 20'000); ++n)
-    for (const auto& [from, number] : {std::pair{"bank", 1u}, {"{bob}x", 2u}}) {
-      if (n % 50 == 1) pass_window(group(number).book, group(number).session);
-      const PaymentId id = payment_id("the-hold-with-number-" + std::to_string(n));
-      must(group(number).session.hold(Payment(id).debit(books->handle_of(from), 1), kHoldForever));
-      must(group(number).session.void_hold(id));
-    }
-  pass_window(group(1).book, group(1).session);  // The move below needs room in the window.
+  step_time(int64_t{30} * 24 * 3'600'000);
   EXPECT_EQ(send("p", 30), Code::outcome_unknown);
-  ASSERT_FALSE(has_id());
   EXPECT_EQ(must(group(1).book.lookup(payment_id("p"))).refusal, Code::outcome_unknown);
   // From here on a retry is a payment within the group.
   books->move("bob", 1, 2);

@@ -3,10 +3,14 @@
 
 #include <gmock/gmock.h>
 
-#include "protocol/group_server.h"
 #include "book/file_block.h"
+#include "book/spill/spill_state.h"
+#include "log/durable.h"
+#include "log/log_reader.h"
+#include "protocol/group_server.h"
+#include "spill/id_store.h"
+#include "support/dated_id.h"
 #include "support/group_books.h"
-#include "unit/support/aging.h"
 
 namespace casbook::groups_moves_test {
 namespace {
@@ -155,13 +159,31 @@ TEST_F(SlotMove, KeepsTwoPaymentsApartThatHadOneIdInTwoGroups) {
   EXPECT_EQ(books.find_problems(), "");
 }
 
-TEST_F(SlotMove, LetsNoDatedIdBePaidAgainThatTheFormerOwnerHasEvicted) {
+TEST_F(SlotMove, MovesAnIdOfAnyAge) {
   const PaymentId old = uuid_v7(base::wall_clock_ms(), 1);
   must(session().pay(payment(old, 1)));
-  pass_window(books[1].book, session());
+  step_time(int64_t{400} * 24 * 3'600'000);
   move_to(2);
-  EXPECT_EQ(code_of(session().pay(payment(old, 1))), Code::payment_too_old);
-  must(session().pay(payment(uuid_v7(base::wall_clock_ms(), 2), 1)));
+  EXPECT_TRUE(must(session().pay(payment(old, 1))).replayed);
+}
+
+TEST_F(SlotMove, LetsNoDatedIdBePaidThatAFormerOwnerMayHaveLost) {
+  // The conversion of a book without a journal leaves GONE at the date of the last lost ID.
+  const int64_t lost_ms = base::wall_clock_ms() - 1000;
+  sharding::PinnedSession& source = *books[1].pinned_session;
+  const book::Unit bucket = source.core().tables.payments(0);
+  const auto head =
+      commit::read_cell<book::kGone + 1>(source.core().store, source.writer().executor(), bucket);
+  commit::WriteSet set;
+  set.describe(commit::Kind::move_horizon, base::wall_clock_ms());
+  set.set(bucket, book::kGone, head.version, static_cast<uint64_t>(lost_ms),
+          head.value[book::kGone]);
+  ASSERT_EQ(source.writer().commit(set).outcome, commit::Outcome::committed);
+  for (const uint32_t group : {2, 1}) {
+    move_to(group);
+    EXPECT_EQ(code_of(session().pay(payment(uuid_v7(lost_ms, 1), 1))), Code::payment_too_old);
+    must(session().pay(payment(uuid_v7(lost_ms + 1, 1 + group), 1)));
+  }
 }
 
 TEST_F(SlotMove, MovesHoldsAndLocksWithTheirRemainingTtl) {
@@ -224,8 +246,7 @@ TEST_F(SlotMove, OnlyTheTargetGrantsLeasesOfAMovedSlot) {
   EXPECT_EQ(code_of(source.wait_acquire_all(names, {})), Code::slot_moved);
   EXPECT_THAT(books[1].book.leases(), testing::IsEmpty());
   must(session().try_acquire("{a}job"));
-  for (const uint32_t group : {1, 2})
-    must(books[group].session.try_acquire(book::kMessageLease));
+  for (const uint32_t group : {1, 2}) must(books[group].session.try_acquire(book::kMessageLease));
 }
 
 TEST_F(SlotMove, MovesHoldChangesMadeBeforeAndDuringTheCopy) {
@@ -265,9 +286,9 @@ TEST_F(SlotMove, MovingBackDoesNotReportACapturedHoldAsVoided) {
   must(session().hold(hold("h", 10), kHoldForever));
   move_to(2);
   must(session().capture(payment_id("h"), payment("capture", 10)));
-  pass_window(books[2].book, session());
   move_to(1);
-  EXPECT_EQ(code_of(session().void_hold(payment_id("h"))), Code::hold_missing);
+  EXPECT_EQ(code_of(session().void_hold(payment_id("h"))), Code::hold_ended);
+  EXPECT_EQ(must(books[1].book.hold(payment_id("h"))).state, HoldState::captured);
 }
 
 TEST_F(SlotMove, AcceptsPaymentsDuringTheCopyEvenIfTheRingWraps) {
@@ -360,6 +381,66 @@ TEST(Founding, WithABookInUseKeepsItsAnswersAndMovesSlotsAtOnce) {
   EXPECT_EQ(books.group_of("alice"), 2u);
   EXPECT_TRUE(must(books.pay(payment_id("before"), "bank", "alice", 100)).replayed);
   EXPECT_EQ(books.funds_of("alice") + books.find_problems(), "100/0");
+}
+
+// Group 1 has one payment from before it joined and one from after. Both IDs count as spilled, as
+// in a converted book.
+class SpilledGroup : public testing::Test {
+ public:
+  static constexpr uint64_t kJournalId = 7;
+
+  SpilledGroup() {
+    books.open("bank", kNoLimits), books.open("alice");
+    must(books.pay(payment_id("before"), "bank", "alice", 100));
+    books.found();
+    must(books.pay(payment_id("after"), "bank", "alice", 1));
+  }
+  const api::Core& core() { return books[1].pinned_session->core(); }
+  log::LogWriter& writer() { return books[1].pinned_session->writer(); }
+  void spill() {
+    log::set_journal(core().store, {kJournalId, kTermMax});
+    runs.emplace(core().store, core().mapping->path(), files.directories[0].path(), kJournalId);
+    book::begin_spill(writer(), core().tables);
+    log::publish_durable(core().store, log::last_position(core().store));
+    must(runs->spill([] { return false; }));
+    book::end_spill(writer(), core().tables, runs->state().published.covered);
+    ASSERT_NE(book::read_spill_state(core().store, core().tables).spilled, 0u);
+  }
+  Result<bool> load(const sharding::RecordSource& records) {
+    return sharding::SlotLoader(writer(), core().tables, sharding::SlotSet().set(), records)
+        .load(contents);
+  }
+
+  const GroupFiles files{2};
+  GroupBooks books{files};
+  std::optional<spill::IdStore> runs;
+  sharding::SlotContents contents;
+};
+
+TEST_F(SpilledGroup, GivesEachIdOnDiskToItsPayersSlot) {
+  spill();
+  must(load(sharding::records_in_ring(core().store)));
+  ASSERT_EQ(contents.ids.size(), 2u);
+  for (const sharding::MovedId& id : contents.ids)
+    EXPECT_EQ(book::slot_in_content(id.answer.content), slot_of(account_id("bank")));
+  EXPECT_EQ(contents.date_floor_ms, 0);
+}
+
+TEST_F(SpilledGroup, KeepsItsSlotsOnlyIfTheRecordOfAnIdFromBeforeTheJoinIsMissing) {
+  const uint64_t paid_lsn = must(books[1].book.lookup(payment_id("before"))).position.lsn();
+  spill();
+  const auto records_from = [&](uint64_t first_lsn) -> sharding::RecordSource {
+    return [this, first_lsn](sharding::RecordRange range,
+                             const sharding::RecordSink& sink) -> Result<void> {
+      if (range.first.lsn() < first_lsn) return Code::past_missing;
+      return sharding::records_in_ring(core().store)(range, sink);
+    };
+  };
+  EXPECT_EQ(sharding::weigh_slots(core(), records_from(paid_lsn)).room.obstacle, "");
+  must(load(records_from(paid_lsn)));
+  EXPECT_THAT(sharding::weigh_slots(core(), records_from(paid_lsn + 1)).room.obstacle,
+              HasSubstr("lacks their records"));
+  EXPECT_EQ(code_of(load(records_from(paid_lsn + 1))), Code::past_missing);
 }
 
 TEST(Founding, OnlyTheFirstBookMayHaveAccountsAndNoneJoinsTwice) {

@@ -187,11 +187,11 @@ TEST(ShardedBook, ShortPathPaymentsAreReplayedByTheNextSlotOwner) {
 // Leaves the book as a conversion does, so that its payments so far have no scoped ID.
 void end_unscoped_ids(sharding::PinnedSession& session) {
   const api::Core& core = session.core();
-  const auto head = commit::read_cell<book::kHasLongIds + 1>(
+  const auto head = commit::read_cell<book::kScopesBegun + 1>(
       core.store, session.writer().executor(), core.tables.hold(0));
   commit::WriteSet set;
   set.describe(commit::Kind::move_horizon, base::wall_clock_ms());
-  set.set(core.tables.hold(0), book::kHasLongIds, head.version, 2, head.value[book::kHasLongIds]);
+  set.set(core.tables.hold(0), book::kScopesBegun, head.version, 2, head.value[book::kScopesBegun]);
   ASSERT_EQ(session.writer().commit(set).outcome, commit::Outcome::committed);
 }
 

@@ -110,10 +110,8 @@ Result<void> ServedBook::write_config() const {
        << "accounts = 16000\n"
        << "sessions = 16\n"
        << "payments = " << choose_id_capacity(directory_) << "\n"
-       << "window = \"forever\"\n"
        << "[journal]\n"
-       << "directory = " << toml_string(journal_path_) << "\n"
-       << "archive = true\n";
+       << "directory = " << toml_string(journal_path_) << "\n";
   if (!file.flush()) return base::error_of(Code::io_error, "cannot write " + config_path_);
   return {};
 }

@@ -83,7 +83,7 @@ groups:
           runbook: /usr/share/casbook/RUNBOOK.md#first-look
 
       - alert: CasbookWarning
-        expr: casbook_trouble{severity="warn", name!~"io_uring_refused|direct_io_unavailable|clock_disagrees|payment_window_filling|disk_filling|terms_low|certificate_expiring|divergence_evidence"} == 1
+        expr: casbook_trouble{severity="warn", name!~"io_uring_refused|direct_io_unavailable|clock_disagrees|disk_filling|terms_low|certificate_expiring|divergence_evidence"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -98,15 +98,6 @@ groups:
         annotations:
           summary: "The {{ $labels.table }} table of book {{ $labels.book }} on {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
           action: "Raise the limit with casbook resize before the table is full."
-          runbook: /usr/share/casbook/RUNBOOK.md#size
-
-      - alert: CasbookWindowFullSoon
-        expr: casbook_payment_window_full_seconds < 2 * 3600
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "The payment ID window of book {{ $labels.book }} on {{ $labels.instance }} will be full in {{ $value | humanizeDuration }}"
-          action: "A book of arena format 9 or later will move old IDs to disk. Otherwise enlarge it with casbook resize --payments, because a full window refuses new payments."
           runbook: /usr/share/casbook/RUNBOOK.md#size
 
       - alert: CasbookSubscriberLagging

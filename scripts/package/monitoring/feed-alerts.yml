@@ -18,5 +18,5 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The feed of book {{ $labels.book }} on {{ $labels.instance }} is {{ $value | humanizeDuration }} behind"
-          action: "Read its log (journalctl -u casbook-feed@NAME), and check that the target is up and not blocked by a lock. Without an archive, a long outage leaves a gap in the target."
+          action: "Read its log (journalctl -u casbook-feed@NAME), and check that the target is up and not blocked by a lock."
           runbook: /usr/share/casbook/reference/feed.md#monitoring-the-feed

@@ -102,16 +102,10 @@ void add_activity(Figures& figures, const BookActivity& status) {
               seconds(status.lease_wait_longest));
   figures.add("ring_records", "Records currently in the record ring", status.records_held);
   figures.add("ring_records_max", "Capacity of the record ring, in records", status.records_max);
-  figures.add("payments_sustained_per_second",
-              "Payment rate that the window can sustain indefinitely, with IDs of up to 16 bytes",
-              status.payments_per_second_sustained);
   figures.add("payment_window_fill_ratio",
-              "Fraction of the payment ID window in use. At 1, new payments may be refused",
+              "Fraction of the table of payment IDs that is not on disk yet. At 1, new payments "
+              "may be refused",
               status.payments_fill);
-  if (status.payments_full_in)
-    figures.add("payment_window_full_seconds",
-                "Estimated time until the payment ID window is full, at the recent payment rate",
-                seconds(*status.payments_full_in));
   for (const FollowerStatus& follower : status.followers)
     figures.add("follower_lag_records", "Records that a log subscriber has not read yet",
                 follower.lag, {{"follower", follower.name}});

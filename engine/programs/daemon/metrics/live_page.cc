@@ -40,8 +40,7 @@ Look render_refusals(const arena::Mapping& mapping) {
   return counts;
 }
 
-// The thresholds are those of the alerts CasbookTableFilling, CasbookWindowFullSoon and
-// CasbookSubscriberLagging.
+// The shares are those of the alerts CasbookTableFilling and CasbookSubscriberLagging.
 constexpr double kTableWarningShare = 0.8, kRingWarningShare = 0.4;
 constexpr std::chrono::hours kForecastWarningTime{2};
 
@@ -54,7 +53,6 @@ struct TableStatus {
 
 // Returns "warn" or "error" if the table needs attention, and otherwise "ok".
 const char* judge_table(const TableStatus& table) {
-  if (table.max == 0) return "ok";  // a book of an old format has no table of holds
   if (table.grows) return "ok";
   if (table.used >= table.max) return "error";
   const double share = static_cast<double>(table.used) / static_cast<double>(table.max);
@@ -93,8 +91,8 @@ Look render_tables(const api::Core& core, const BookActivity& activity,
   const auto earlier =
       history.find_earlier_use(base::monotonic_ns() / base::kNsPerMs).value_or(use);
   const double ids = activity.payments_fill * static_cast<double>(geometry.payments);
-  if (!book::can_spill(core.store, core.tables))  // Otherwise the disk is their limit.
-    add("payment IDs", {static_cast<uint64_t>(ids), geometry.payments, activity.payments_full_in});
+  if (!book::can_spill(core.store))  // Otherwise the disk is their limit.
+    add("payment IDs", {static_cast<uint64_t>(ids), geometry.payments});
   const uint64_t ledgers = core.accounts.ledgers_opened();
   add_growing("accounts", arena::GrowingTable::accounts, earlier.accounts, use.accounts);
   add_growing("ledgers", arena::GrowingTable::ledgers, ledgers, ledgers);

@@ -22,7 +22,10 @@ inline int64_t now_ns() {
 struct Sizes {
   uint64_t few = 16;              // accounts: everything stays in the first cache
   uint64_t many = 1'000'000;      // accounts: hardly anything does
-  uint64_t payments = 12'000'000;  // ids held, those of a second: the table has 2 GiB
+  uint64_t payments = 12'000'000;  // ids held: the table has 2 GiB
+
+  // Returns how many new IDs a row pays, which leaves room in its book.
+  int64_t count_fresh() const { return static_cast<int64_t>(payments / 2); }
 };
 
 // Small where the run is only to show that the program works, as in the tests.

@@ -19,7 +19,7 @@ double& payment_ns() {
 }
 
 void payment(benchmark::State& state, const Sizes& sizes) {
-  OwnBook& own = shared_book(sizes.few, sizes);
+  OwnBook own(sizes.few, sizes.payments);
   Random random(8);
   bool ok = true;
   payment_ns() =
@@ -98,17 +98,18 @@ void step_and_release(benchmark::State& state, const Sizes& sizes) {
   compare_lock(state, ns);
 }
 
-void add(const std::string& name, void (*body)(benchmark::State&, const Sizes&),
-         const Sizes& sizes) {
-  benchmark::RegisterBenchmark(name.c_str(),
-                               [=, &sizes](benchmark::State& state) { body(state, sizes); });
+auto* add(const std::string& name, void (*body)(benchmark::State&, const Sizes&),
+          const Sizes& sizes) {
+  return benchmark::RegisterBenchmark(name.c_str(),
+                                      [=, &sizes](benchmark::State& state) { body(state, sizes); });
 }
 
 void register_floors(const Sizes& sizes) {
   register_floor(Floor::cas_8, 1);
   register_floor(Floor::cas_16, 1);
   register_floor(Floor::robust_lock, 1);
-  add("floor/payment/accounts:" + std::to_string(sizes.few), payment, sizes);
+  add("floor/payment/accounts:" + std::to_string(sizes.few), payment, sizes)
+      ->Iterations(sizes.count_fresh());
 }
 
 void register_benchmarks(const Sizes& sizes) {

@@ -30,7 +30,7 @@ void pay_list(OwnBook& own, Random& random) {
   must(own.session().pay_linked(list));
 }
 
-// A fixed number of rounds: refunded sums never leave their table by themselves.
+// A fixed number of rounds: without a daemon, IDs and refunded sums stay in their tables.
 void register_benchmarks(const Sizes& sizes) {
   using Round = void (*)(OwnBook&, Random&);
   constexpr std::pair<const char*, Round> kRounds[] = {

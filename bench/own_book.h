@@ -49,13 +49,11 @@ inline std::string own_name() {
   return "bench-" + std::to_string(getpid()) + "-" + std::to_string(++books);
 }
 
-// Ids are kept for one second only: a long run goes on for ever in a table of fixed size, and pays
-// for the eviction of old ids as a long-lived book does.
+// A book without a daemon keeps all its IDs in memory, so a run must end before `payments`.
 inline CreateOptions book_options(uint64_t accounts, uint64_t payments) {
   CreateOptions options;
   options.accounts = accounts;
   options.payments = payments;
-  options.window = std::chrono::seconds(1);
   options.leases = 64;
   options.sessions = 16;
   return options;
@@ -135,7 +133,8 @@ class OwnBook {
   std::optional<DestroyedAtEnd> end_;
 };
 
-// One for each number of accounts, made when it is first asked for.
+// One for each number of accounts, made when it is first asked for. A row that keeps paying needs a
+// book of its own, and Sizes::count_fresh() iterations.
 inline OwnBook& shared_book(uint64_t accounts, const Sizes& sizes) {
   static std::vector<std::unique_ptr<OwnBook>> books;
   for (const auto& book : books)

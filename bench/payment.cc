@@ -23,7 +23,7 @@ void compare_transfer(benchmark::State& state, double ns, uint64_t accounts, con
 // Per payment. All variants make as many payments at once, so that the making costs them the same.
 void pay(benchmark::State& state, const Variant& variant, uint64_t accounts, const Sizes& sizes) {
   static std::map<std::pair<bool, uint64_t>, double> one_by_one;
-  OwnBook& own = shared_book(accounts, sizes);
+  OwnBook own(accounts, sizes.payments);
   Session& session = own.session();
   Random random(2);
   const Lease lease = must(session.try_acquire("payment", {.ttl = std::chrono::hours(1)})).lease;
@@ -53,7 +53,7 @@ void pay(benchmark::State& state, const Variant& variant, uint64_t accounts, con
 
 // Recorded under its id like a payment.
 void refuse(benchmark::State& state, uint64_t accounts, const Sizes& sizes) {
-  OwnBook& own = shared_book(accounts, sizes);
+  OwnBook own(accounts, sizes.payments);
   Random random(3);
   bool ok = true;
   const double ns = time_loop(state, [&] {
@@ -100,14 +100,17 @@ void register_benchmarks(const Sizes& sizes) {
                                    {"pay/batch", false, true},
                                    {"pay/guarded_batch", true, true}};
   const auto add = [](const std::string& name, uint64_t accounts, auto body) {
-    benchmark::RegisterBenchmark((name + "/accounts:" + std::to_string(accounts)).c_str(), body);
+    return benchmark::RegisterBenchmark((name + "/accounts:" + std::to_string(accounts)).c_str(),
+                                        body);
   };
   for (const uint64_t accounts : {sizes.few, sizes.many}) {
     for (const Variant& variant : kVariants)
-      add(variant.name, accounts,
-          [=, &sizes](benchmark::State& state) { pay(state, variant, accounts, sizes); });
-    add("pay/refusal", accounts,
-        [=, &sizes](benchmark::State& state) { refuse(state, accounts, sizes); });
+      add(variant.name, accounts, [=, &sizes](benchmark::State& state) {
+        pay(state, variant, accounts, sizes);
+      })->Iterations(sizes.count_fresh());
+    add("pay/refusal", accounts, [=, &sizes](benchmark::State& state) {
+      refuse(state, accounts, sizes);
+    })->Iterations(sizes.count_fresh());
     add("pay/replay", accounts,
         [=, &sizes](benchmark::State& state) { replay(state, accounts, sizes); });
   }

@@ -42,13 +42,23 @@ void run_marked(const OneCaller& scenario, const Operation& operation, uint64_t 
   mark();
 }
 
-void run_for(const Operation& operation, double seconds, Window& window) {
-  window.open();
-  const int64_t begin = now_ns(), end = begin + static_cast<int64_t>(seconds * 1e9);
+constexpr uint64_t kTimedPayments = 8'000'000;  // in one book
+
+// A book without a daemon keeps every ID in memory. So a long run goes on in a new book, which is
+// made while the profiler is off.
+void run_for(const OneCaller& scenario, double seconds, Window& window) {
+  const auto wanted = static_cast<int64_t>(seconds * 1e9);
+  int64_t took = 0;
   uint64_t done = 0;
-  for (; now_ns() < end; done += 64) run_count(operation, 64);
-  const int64_t took = now_ns() - begin;
-  window.close();
+  do {
+    const Operation operation = scenario.prepare(2 * kTimedPayments);
+    const uint64_t done_max = done + kTimedPayments;
+    window.open();
+    const int64_t begin = now_ns(), end = begin + wanted - took;
+    for (; now_ns() < end && done < done_max; done += 64) run_count(operation, 64);
+    took += now_ns() - begin;
+    window.close();
+  } while (took < wanted);
   std::printf("%.1f ns per operation, %lu operations\n",
               static_cast<double>(took) / static_cast<double>(done),
               static_cast<unsigned long>(done));
@@ -103,19 +113,20 @@ struct Options {
 void run_one_caller(const OneCaller& scenario, const Options& options, Window& window) {
   const auto count = static_cast<uint64_t>(options.number("--operations"));
   const auto marked = static_cast<uint64_t>(options.number("--marked"));
-  const uint64_t counted = count + (marked + kMarked) * scenario.together;
-  const uint64_t payments = count + marked > 0 ? counted + scenario.accounts : 4'000'000;
-  if (marked > 0) print_marker();  // before there is much in the trace
-  const Operation operation = scenario.prepare(std::max<uint64_t>(4 * payments, 40'000));
   const double seconds = options.number("--seconds"), rate = options.number("--rate");
+  if (count + marked == 0 && rate <= 0) return run_for(scenario, seconds, window);
+  const uint64_t counted = count + (marked + kMarked) * scenario.together;
+  const uint64_t payments =
+      count + marked > 0 ? 4 * (counted + scenario.accounts)
+                         : 2 * std::max(kTimedPayments, static_cast<uint64_t>(seconds * rate));
+  if (marked > 0) print_marker();  // before there is much in the trace
+  const Operation operation = scenario.prepare(std::max<uint64_t>(payments, 40'000));
   if (marked > 0)
     run_marked(scenario, operation, marked);
   else if (count > 0)
     run_count(operation, count);
-  else if (rate > 0)
-    run_at_rate(operation, seconds, rate);
   else
-    run_for(operation, seconds, window);
+    run_at_rate(operation, seconds, rate);
 }
 
 template <class Scenarios>

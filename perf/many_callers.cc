@@ -19,7 +19,10 @@ void name_process(pid_t pid, const std::string& name) {
   std::fflush(stdout);
 }
 
-// Every payer does the same until the time is over; how often, together.
+// The IDs that a book without a daemon has room for.
+constexpr uint64_t kSharedPayments = 12'000'000;
+
+// Every payer does the same until the time is over, or such a book is nearly full.
 using Turn = std::function<uint64_t(Session& session, Random& random, uint64_t series)>;
 void run_payers(Book& book, uint32_t payers, double seconds, Window& window, const Turn& turn) {
   std::vector<uint64_t> made(payers);
@@ -31,7 +34,8 @@ void run_payers(Book& book, uint32_t payers, double seconds, Window& window, con
     threads.emplace_back([&, i] {
       Session session = must(book.open_session(Level::memory));
       Random random(i + 1);
-      while (now_ns() < until) made[i] += turn(session, random, 1000 + i);
+      while (now_ns() < until && made[i] < kSharedPayments * 9 / 10 / payers)
+        made[i] += turn(session, random, 1000 + i);
     });
   for (std::thread& thread : threads) thread.join();
   const double took = static_cast<double>(now_ns() - start);
@@ -58,8 +62,7 @@ Turn one_payment(const std::vector<Account>& accounts, Level level) {
 
 // With 16 accounts, for several sessions.
 struct SharedBook {
-  explicit SharedBook(uint64_t payments)
-      : maker(own_name(), 16, payments), book(must(Book::attach(maker.name()))) {
+  SharedBook() : maker(own_name(), 16, kSharedPayments), book(must(Book::attach(maker.name()))) {
     maker.destroy_at_end();
   }
   OwnBook maker;
@@ -69,13 +72,13 @@ struct SharedBook {
 
 // 4 payers, each with a session of its own, on 16 accounts.
 void run_hot(double seconds, bool, Window& window) {
-  SharedBook own(12'000'000);
+  SharedBook own;
   run_payers(own.book, kPayers, seconds, window, one_payment(own.accounts, Level::memory));
 }
 
 // 4 holders of one lease in turn, who pay under it.
 void run_turns(double seconds, bool, Window& window) {
-  SharedBook own(2'000'000);
+  SharedBook own;
   run_payers(
       own.book, kPayers, seconds, window,
       [&own](Session& session, Random& random, uint64_t series) -> uint64_t {

@@ -13,8 +13,8 @@ using bench::must;
 // A book that goes with what is made of it.
 class Bench {
  public:
-  Bench(uint64_t accounts, uint64_t payments, std::chrono::seconds window)
-      : book_(make(name_, accounts, payments, window)) {
+  Bench(uint64_t accounts, uint64_t payments)
+      : book_(make(name_, accounts, payments)) {
     session_.emplace(must(book_.open_session(Level::memory)));
     must(session_->open_ledger("EUR", 2));
     bank_ = must(session_->open_account({ExternalId::of_number(0)}, {.ledger = "EUR", .limits = kNoLimits}));
@@ -68,12 +68,10 @@ class Bench {
  private:
   static constexpr uint64_t kTogether = kPaymentPostingsMax - 1;
 
-  static Book make(const std::string& name, uint64_t accounts, uint64_t payments,
-                   std::chrono::seconds window) {
+  static Book make(const std::string& name, uint64_t accounts, uint64_t payments) {
     CreateOptions options;
     options.accounts = accounts + 1;
     options.payments = payments;
-    options.window = window;
     return must(Book::create(name, options));
   }
   void fund(uint64_t first) {
@@ -97,13 +95,11 @@ class Bench {
   uint64_t ids_ = 0, random_ = 88172645463325252;
 };
 
-// Ids are held for a second, so that a long run goes on in a table of fixed size.
 template <class Body>
-OneCaller in_book(uint64_t accounts, Body body, uint64_t together = 1,
-                  std::chrono::seconds window = std::chrono::seconds(1)) {
+OneCaller in_book(uint64_t accounts, Body body, uint64_t together = 1) {
   return {accounts,
-          [accounts, body, window](uint64_t payments) -> Operation {
-            return [bench = std::make_shared<Bench>(accounts, payments, window), body] {
+          [accounts, body](uint64_t payments) -> Operation {
+            return [bench = std::make_shared<Bench>(accounts, payments), body] {
               body(*bench);
             };
           },
@@ -171,8 +167,7 @@ const std::map<std::string, OneCaller>& scenarios_of_one() {
       {"batch-16", in_book(
                        kFew, [](Bench& b) { b.pay_in_batches(kBatch); }, kBatch)},
       {"refusal", in_book(kFew, refusal)},
-      // Held as long as any run lasts, a slow one under valgrind too: else it is paid again.
-      {"replay", in_book(kFew, replay, 1, std::chrono::hours(1))},
+      {"replay", in_book(kFew, replay)},
       {"lease", in_book(kFew, lease)},
       {"balance", in_book(kFew, balance)},
       {"snapshot-16", in_book(kFew, snapshot)},

@@ -33,7 +33,7 @@ def pay(host: Host, name: str, count: int, cents: int = 0) -> None:
                         f"{draw.randrange(1, 10000)}.{cents:02},EUR\n" for _ in range(count))
     payers = " ".join(f"a{number}" for number in range(ACCOUNTS))
     host.run(f"account open b {payers} --ledger EUR --min-available none")
-    host.run(f"apply b {file} --open-accounts --paid-before pay", timeout=None)
+    host.run(f"apply b {file} --open-accounts", timeout=None)
     host.run("checkpoint b", timeout=None)
 
 
@@ -59,7 +59,6 @@ def list_sizes(backup: pathlib.Path) -> dict[tuple[pathlib.Path, int], int]:
 
 def measure(host: Host, payments: int, rounds: int) -> None:
     host.configure_table("arena", accounts=4 * ACCOUNTS, payments=max(payments // TABLES_FILLED, 1000))
-    host.configure_table("journal", archive=True)
     host.start().run("ledger open b EUR --scale 2")
     pay(host, "first", payments)
     backup = host.folder / "backup"

@@ -11,7 +11,7 @@ constexpr uint64_t kInFlight = 1024;  // payments of each caller
 
 struct Effort {
   uint64_t accounts = 100'000;
-  uint64_t payments = 8'000'000;  // ids held, those of a second: the table has 1.4 GiB
+  uint64_t payments = 8'000'000;  // IDs in memory: the table has 1.4 GiB
   uint32_t blocks = 30;           // subject and floor take turns
   uint32_t rounds = 100;          // in a block, by one caller
   double seconds = 0.5;           // of a block, where a rate is measured

@@ -22,13 +22,13 @@ void pin_daemon(const ServedBook& book, int core) { pin_process(book.daemon(), c
 
 // Commits a batch, then waits for its last position where a level is asked for.
 uint64_t pay_batches(Book& book, const std::vector<Account>& accounts, uint64_t series,
-                     int64_t until_ns, Level level) {
+                     int64_t until_ns, Level level, uint64_t count_max) {
   Session session = must(book.open_session(Level::memory));
   Random random(series);
   std::vector<Payment> payments(kInFlight, Payment(PaymentId{}));
   std::vector<Result<Receipt>> answers(kInFlight, Receipt{});
   uint64_t made = 0;
-  while (now_ns() < until_ns) {
+  while (now_ns() < until_ns && made < count_max) {
     for (Payment& payment : payments) payment = transfer(accounts, random, series, ++made);
     session.pay_batch(payments, answers);
     Position last{};
@@ -38,15 +38,17 @@ uint64_t pay_batches(Book& book, const std::vector<Account>& accounts, uint64_t 
   return made;
 }
 
-// Payments per second of all callers.
-double run_group(Book& book, const std::vector<Account>& accounts, double seconds, Level level) {
+// Payments per second of all callers, who stop early once they have made about `count_max`.
+double run_group(Book& book, const std::vector<Account>& accounts, double seconds, Level level,
+                 uint64_t count_max = UINT64_MAX) {
   uint64_t made[kCallers] = {};
   const int64_t start = now_ns();
   const int64_t until = start + static_cast<int64_t>(seconds * 1e9);
   std::vector<std::thread> threads;
   for (uint64_t& count : made)
-    threads.emplace_back(
-        [&, series = next_series()] { count = pay_batches(book, accounts, series, until, level); });
+    threads.emplace_back([&, series = next_series()] {
+      count = pay_batches(book, accounts, series, until, level, count_max / kCallers);
+    });
   for (std::thread& thread : threads) thread.join();
   uint64_t sum = 0;
   for (const uint64_t count : made) sum += count;
@@ -125,11 +127,12 @@ void print_one_voter(const Effort& effort, ServedBook& alone, ServedBook& voter)
 }
 
 void add_group_rows(const Effort& effort, ServedBook& book, Table& table) {
-  PlainBook plain(effort);
   std::vector<double> rates, memory, ratios;
   for (uint32_t block = 0; block < std::max(2u, effort.blocks / 4); ++block) {
     rates.push_back(run_group(book.book(), book.accounts(), effort.seconds, Level::durable));
-    memory.push_back(run_group(plain.book, plain.accounts, effort.seconds, Level::memory));
+    PlainBook plain(effort);
+    memory.push_back(
+        run_group(plain.book, plain.accounts, effort.seconds, Level::memory, effort.payments / 2));
     ratios.push_back(rates.back() / memory.back());
   }
   add_compared(table, "4 callers with 1,024 payments in flight each, beside the same in memory",

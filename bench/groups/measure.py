@@ -34,10 +34,10 @@ def measure_rate(gateway: Gateway, turn: str, payee: str, clients: int, pipeline
     return float(list(csv.reader(table.stdout.splitlines()))[-1][1])
 
 
-def found(deployment: ShardedDeployment, has_archive: bool = False) -> None:
+def found(deployment: ShardedDeployment) -> None:
     deployment.start_etcd()
     for group in (1, 2):
-        deployment.start_group(group, has_archive=has_archive)
+        deployment.start_group(group)
         deployment.groups("add", group, *deployment.gateways(group))
     deployment.on_leader(1, "ledger", "open", "shop", "EUR", "--scale", 2)
 
@@ -131,7 +131,7 @@ def measure_history_bytes(deployment: ShardedDeployment, group: int) -> int:
 def measure_removal(options: argparse.Namespace, host_count: int, count: int) -> None:
     with Workspace(options.dir or "/var/tmp") as workspace:
         deployment = ShardedDeployment(workspace, options.casbook, host_count, payments=20 * count)
-        found(deployment, has_archive=True)
+        found(deployment)
         for account in "bank", "shop":
             deployment.on_leader(1, "account", "open", "shop", NEAR + account, "--ledger", "EUR", "--min-available", "none")
         measure_rate(deployment.leader(1).gateway, "p", NEAR, 10, 10, count)

@@ -1,4 +1,5 @@
 // A book in memory: no daemon, no disk.
+#include "cells.h"
 #include "peers/casbook_caller.h"
 #include "peers/designs.h"
 #include "workload/accounts.h"
@@ -46,6 +47,16 @@ class CasbookMemory : public Design {
   std::unique_ptr<Caller> connect() override {
     return CasbookCaller::attach(place_, shape(), &spare_[0].mutex);
   }
+  // No call makes a book forget its IDs, so this marks the entries of each bucket as free.
+  void forget() override {
+    const bench::Cells cells(place_.name);
+    for (uint64_t index = 0; index < cells.tables().payment_buckets(); ++index) {
+      commit::Cell& bucket = cells.store().cell(cells.tables().payments(index));
+      // Relaxed: no caller pays between two rounds.
+      for (const uint32_t word : {book::kSummary, book::kOver})
+        bucket.word(word).lo.store_relaxed(0);
+    }
+  }
 
  private:
   std::string make() override {
@@ -55,7 +66,6 @@ class CasbookMemory : public Design {
     CreateOptions options;
     options.accounts = shape().accounts + 1;  // and the bank
     options.payments = shape().payments;
-    options.window = std::chrono::milliseconds(shape().id_window_ms);
     options.leases = 256;
     auto book = Book::create(place_.name, options);
     if (!book) return book.error().message();

@@ -115,7 +115,6 @@ struct Shape {
   uint32_t accounts = 1024;
   uint64_t payments = 1'000'000;          // ids that can be noted before forget(), at most
   int64_t funds = 1'000'000'000;          // of each account at the start
-  int64_t id_window_ms = 24 * 3'600'000;  // a design that forgets ids by time keeps them so long
   int64_t ttl_ms = 5000;
   int64_t patience_ms = 10'000;  // of a caller who polls for a lock; then he answers `busy`
   std::string folder{};          // for files: exists, is the design's own, removed by the caller

@@ -36,12 +36,11 @@ void start(Subject& subject, const Effort& effort, const bench::Place& place) {
   Design& design = *subject.design;
   std::fprintf(stderr, "starting %s\n", subject.name.c_str());
   const bool is_casbook = design.about().group == Group::casbook;
-  // The others drop their ids after each round; a book keeps those of a whole second.
+  // A book makes more payments in a round than the other designs do.
   const uint64_t payments =
       is_casbook && !design.about().is_durable ? effort.payments * 5 / 2 : effort.payments;
   subject.why = design.start({.accounts = effort.accounts(design.about().is_durable),
                               .payments = payments,
-                              .id_window_ms = 1000,
                               .folder = folder_for(design, place)});
   if (subject.why.empty()) subject.why = try_out(design);
   if (!subject.why.empty()) return;

@@ -14,10 +14,9 @@ namespace casbook::peers {
 inline std::string serve_place(const Shape& shape, uint64_t sessions,
                                std::unique_ptr<bench::ServedBook>& served, CasbookPlace& place) {
   served = std::make_unique<bench::ServedBook>(
-      shape.folder, bench::ServedShape{.accounts = shape.accounts,
-                                       .payments = shape.payments,
-                                       .window = std::to_string(shape.id_window_ms / 1000) + "s",
-                                       .sessions = sessions});
+      shape.folder,
+      bench::ServedShape{
+          .accounts = shape.accounts, .payments = shape.payments, .sessions = sessions});
   if (std::string why = served->serve(); !why.empty()) return why;
   place.name = served->name();
   auto book = Book::attach(place.name);

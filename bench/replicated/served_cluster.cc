@@ -22,7 +22,7 @@ constexpr int64_t kLeaderNsMax = 60'000'000'000;
 std::string arena_lines(const ServedShape& shape) {
   std::ostringstream lines;
   lines << "accounts = " << shape.accounts + 1 << "\npayments = " << shape.payments
-        << "\nwindow = \"" << shape.window << "\"\nrecords = " << shape.records
+        << "\nrecords = " << shape.records
         << "\nleases = 64\nsessions = 16\n";
   return lines.str();
 }

@@ -101,8 +101,7 @@ class Restart {
   Restart(const Place& place, const Size& size)
       : size_(size),
         book_(place.folder("book"), {.accounts = size.accounts,
-                                     .payments = size.payments + size.accounts,
-                                     .window = "24h"}) {}
+                                     .payments = size.payments + size.accounts}) {}
 
   void run() {
     const double empty_s = serve();

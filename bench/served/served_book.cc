@@ -28,7 +28,6 @@ void write_config(const std::string& path, const std::string& book, const std::s
        << "[arena]\n"
        << "accounts = " << shape.accounts + 1 << "\n"  // and the bank
        << "payments = " << shape.payments << "\n"
-       << "window = \"" << shape.window << "\"\n"
        << "records = " << shape.records << "\n"
        << "leases = 64\nsessions = " << shape.sessions << "\n"
        << "[journal]\ndirectory = \"" << journal << "\"\n";

@@ -17,8 +17,7 @@ constexpr Amount kFundsEach = 1'000'000'000'000;  // of an account at the start
 
 struct ServedShape {
   uint64_t accounts = 100'000;
-  uint64_t payments = 4'000'000;  // ids held
-  std::string window = "1s";      // each for so long
+  uint64_t payments = 4'000'000;  // IDs in memory
   uint64_t records = 65'536;      // in the ring
   uint64_t checkpoint_bytes = 0;  // of journal between checkpoints; 0: only when asked for
   uint64_t sessions = 16;

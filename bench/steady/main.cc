@@ -40,11 +40,9 @@ struct Row {
   uint64_t accounts = kSmall;
 };
 
-// No id of a payment is evicted, however long the process is held up.
 CreateOptions options_for(uint64_t accounts) {
   CreateOptions options =
       book_options(accounts + OwnBook::kAccountsMore, 2 * (accounts + kOperations + kUntimed));
-  options.window = std::chrono::hours(1);
   options.records = 1 << 12;
   return options;
 }

@@ -45,13 +45,13 @@ class ShardedDeployment:
     def start_etcd(self) -> None:
         self.etcd = Etcd(self.owner)
 
-    def start_group(self, number: int, has_etcd: bool = True, has_archive: bool = False) -> None:
+    def start_group(self, number: int, has_etcd: bool = True) -> None:
         group = Group(GroupHost(self.owner, self._program, number, node) for node in self._nodes)
         self._groups[number] = group
         self.hosts += group
         for host in group:
             host.configure_table("arena", sessions=16, **self._arena)
-            host.configure_table("journal", in_memory=True, archive=has_archive)
+            host.configure_table("journal", in_memory=True)
             host.configure_table("gateway", listen=host.gateway_endpoint, socket="none",
                                  backup_directory=str(host.folder / "backups"))
             if has_etcd:

@@ -181,12 +181,13 @@ if(Python3_FOUND)
   add_script_test(bench.events events/measure.py $<TARGET_FILE:casbook_cli> --tiny)
   add_script_test(bench.files files/measure.py $<TARGET_FILE:casbook_cli> --rows 300 --age 1000 --rounds 1)
   add_script_test(bench.backup backup/measure.py $<TARGET_FILE:casbook_cli> --payments 3000 --rounds 1)
+  add_script_test(bench.upgrade upgrade/measure.py $<TARGET_FILE:casbook_cli> $<TARGET_FILE:casbook_cli> --payments 3000)
   add_script_test(bench.speed speed/test_measure.py ${PROJECT_BINARY_DIR})
   add_script_test(bench.client client/measure.py ${PROJECT_BINARY_DIR} --tiny --rounds 1)
   add_script_test(bench.client_leases client/measure.py ${PROJECT_BINARY_DIR} --tiny --rounds 1 --leases
     --baseline ${PROJECT_BINARY_DIR})
   add_script_test(bench.client_locks client/measure.py ${PROJECT_BINARY_DIR} --tiny --rounds 1 --locks)
-  set_tests_properties(bench.client bench.client_leases bench.client_locks bench.events bench.speed
+  set_tests_properties(bench.client bench.client_leases bench.client_locks bench.events bench.speed bench.upgrade
     PROPERTIES TIMEOUT 300 RUN_SERIAL ON)
   set_tests_properties(bench.gateway bench.groups PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 300)
   add_script_test(bench.in_turn in_turn.py self-test)

@@ -35,7 +35,6 @@ class Host:
     def __init__(self, owner: Owner, program: Path, book: str, node: int = 0) -> None:
         """`node` is the host's id in its cluster, or 0 if it has no cluster."""
         self.owner = owner
-        self.program = program  # of the daemon and the gateway; commands are looked up in env["PATH"]
         self.book = book
         self.node = node
         self.address = own_address()
@@ -46,11 +45,17 @@ class Host:
         self.journal = self.folder / "journal"
         self.witness = self.folder / f"{book}.served"
         self._is_formatted = False
-        self.env = {**os.environ, "CASBOOK_DIR": str(self.shm), "PATH": f"{program.parent}:{os.environ['PATH']}"}
-        self._command = program.name
+        self.env = {**os.environ, "CASBOOK_DIR": str(self.shm)}
+        self.use_program(program)
         self.configure(f'book = "{book}"')
         self.configure_table("arena", directory=str(self.shm))
         self.configure_table("journal", directory=str(self.journal))
+
+    def use_program(self, program: Path) -> None:
+        """Uses that program from the next command or start on."""
+        self.program = program  # of the daemon and the gateway; commands are looked up in env["PATH"]
+        self.env["PATH"] = f"{program.parent}:{os.environ['PATH']}"
+        self._command = program.name
 
     def configure(self, lines: str) -> None:
         """Appends TOML. After configure_group(), the lines belong to the table [cluster]."""

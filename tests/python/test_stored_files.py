@@ -13,9 +13,8 @@ class StoredFiles(FileScene):
         super(FileScene, self).setUp()
         self.answers = unpack(self, self.sample)
         self.host = Host(self)
-        self.host.configure_table("journal", archive=True)
         (self.folder / self.journal).rename(self.host.journal)
-        self.host.start().run("upgrade till")
+        self.host.start()
         self.file = self.folder / "orders"
         self.rejects = self.folder / "orders.rejects.csv"
 
@@ -87,6 +86,11 @@ class RecordedByRelease04(StoredFiles):
     """It paid the row "row-1" of orders.csv, 1.00 from bank to bob. Its record has no keys of the orders' money."""
 
     sample, journal = "0.4", "stopped"
+
+    def test_its_file_pays_nothing_again(self):
+        before = self.received()
+        self.host.reboot().run("apply till orders.csv", 1, cwd=self.folder)
+        self.assertEqual(self.received(), before)
 
     def test_its_orders_are_compared_with_new_ones(self):
         before, again = self.received(), self.read("orders.csv").replace("row-", "again-")

@@ -6,7 +6,7 @@ import shutil
 import urllib.request
 
 from scene import Etcd, Host, Scene, main, need, until
-from stored_samples import take_stored_address, unpack
+from stored_samples import STEPS, crash_at, take_stored_address, unpack
 
 from harness.wire import Wire, fields
 
@@ -24,13 +24,11 @@ class StoredGroups:
         self.one, self.two = self.hosts = Host(self), Host(self)
         for number, host in enumerate(self.hosts, 1):
             take_stored_address(host, number)
-            host.configure_table("journal", archive=True)
             (self.folder / f"journal-{number}").rename(host.journal)
 
     def start(self):
         for host in self.hosts:
-            host.start().run("upgrade till")
-            host.start_gateway("--listen", host.gateway_endpoint, "--etcd", self.etcd.url, "--timeout", "50s")
+            host.start().start_gateway("--listen", host.gateway_endpoint, "--etcd", self.etcd.url, "--timeout", "50s")
 
     def groups(self, line):
         return self.two.ask(f"groups {line} --etcd {self.etcd.url}", None)[0]
@@ -57,6 +55,7 @@ class StoredGroups:
         if self.ran_in_namespaces():
             return
         self.install()
+        crash_at(self.one, *STEPS)
         self.start()
         stored = {account: float(balance["available"]) for account, balance in self.answers["balances"].items()}
         settled = [f"{stored[account] + 8 * (account == 'bob'):.2f}/0.00" for account in ACCOUNTS]

@@ -56,10 +56,11 @@ Result<void> restrict_journal(const std::string& directory, journal::Readers rea
 
 }  // namespace
 
-Result<arena::CreateRequest> plan_book(const Config& config, std::optional<uint64_t> hash_seed) {
-  auto request = api::plan_arena(config.book, config.create, hash_seed);
-  if (request && !config.has_mode) request->mode.reset();
-  if (request && !hash_seed) api::reserve_for_growth(*request);
+Result<arena::CreateRequest> plan_book(const Config& config) {
+  auto request = api::plan_arena(config.book, config.create);
+  if (!request) return request;
+  if (!config.has_mode) request->mode.reset();
+  api::reserve_for_growth(*request);
   return request;
 }
 

@@ -7,9 +7,8 @@
 
 namespace casbook::daemon {
 
-// Plans the configured book. The default hash seed is random. Errors: bad_argument.
-Result<arena::CreateRequest> plan_book(const Config& config,
-                                       std::optional<uint64_t> hash_seed = std::nullopt);
+// Plans the configured book. Its hash seed is random. Errors: bad_argument.
+Result<arena::CreateRequest> plan_book(const Config& config);
 
 // Tests the directory, owner, group and mode on a temporary file. An error has the code of
 // arena::create(), and names the configuration key, its value and what was expected.

@@ -20,7 +20,6 @@
 #include "base/hash.h"
 #include "base/probe.h"
 #include "base/quote.h"
-#include "base/window.h"
 #include "journal/format.h"
 #include "maintenance/host/bind_address.h"
 #include "maintenance/host/memory_defaults.h"
@@ -70,7 +69,6 @@ class Section {
     if (node) table_ = node->as_table();
   }
 
-  bool has(const char* key) const { return table_ && table_->contains(key); }
   void text(const char* key, std::string& into) {
     if (const toml::node* node = take(key)) {
       if (const auto value = node->value_exact<std::string>())
@@ -106,16 +104,6 @@ class Section {
       else
         fail(*node, "a whole number", path(key));
     }
-  }
-  void number(const char* key, std::optional<uint64_t>& into) {
-    uint64_t value = 0;
-    number(key, value);
-    if (table_ && table_->contains(key)) into = value;
-  }
-  // Two keys that say one thing in different ways.
-  void refuse_both(const char* key, const char* other) {
-    if (table_ && table_->contains(key) && table_->contains(other))
-      note({path(key), "cannot be combined with " + path(other) + ". Remove one of the two keys"});
   }
   void bytes(const char* key, uint64_t& into) {
     if (const toml::node* node = take(key)) {
@@ -208,10 +196,6 @@ void read_arena(const toml::table& file, Config& config, MaybeFault& fault) {
   arena.text("directory", create.directory);
   arena.number("accounts", create.accounts);
   arena.number("payments", create.payments);
-  arena.number("payments_per_day", create.payments_per_day);
-  arena.refuse_both("payments", "payments_per_day");
-  arena.parsed("window", "a duration like \"90m\", \"30s\" or \"5ms\", or \"forever\"",
-               base::parse_window, create.window);
   arena.number("leases", create.leases);
   arena.number("holds", create.holds);
   arena.number("ledgers", create.ledgers);
@@ -223,7 +207,6 @@ void read_arena(const toml::table& file, Config& config, MaybeFault& fault) {
   arena.parsed("mode", "an octal mode up to 0777 in quotes, like \"0660\"", base::parse_mode, mode);
   arena.refuse_others();
   config.has_mode = mode.has_value();
-  config.omits_window = !arena.has("window");
   if (const toml::table* const table = file["arena"].as_table())
     for (const auto& entry : *table) config.arena_keys.emplace_back(entry.first.str());
   create.mode = mode.value_or(create.mode);
@@ -275,8 +258,6 @@ Config read_tables(const toml::table& file, MaybeFault& fault) {
   journal.number("spin_us", config.journal.spin_us);
   journal.flag("direct", config.journal.direct);
   journal.flag("in_memory", config.journal.in_memory);
-  journal.flag("archive", config.journal.archive);
-  config.omits_archive = !journal.has("archive");
   journal.text("cold_directory", config.journal.cold_directory);
   journal.duration("cold_after", config.journal.cold_after);
   journal.refuse_others();
@@ -334,13 +315,9 @@ MaybeFault find_out_of(std::span<const Range> ranges) {
 MaybeFault find_out_of_range(const Config& config) {
   constexpr uint64_t kMemoryBytesMin = 1ull << 20, kMemoryBytesMax = 1ull << 46;
   const CreateOptions& create = config.create;
-  if (!base::is_window(create.window))
-    return Fault{"arena.window", std::string("expected ") + base::kWindowsExpected + ", got " +
-                                     base::format_window(create.window)};
   const Range ranges[] = {
       {"arena.accounts", create.accounts, 1, kAccountsMax, as_number},
       {"arena.payments", create.payments, 1, kPaymentsMax, as_number},
-      {"arena.payments_per_day", create.payments_per_day.value_or(1), 1, kPaymentsMax, as_number},
       {"arena.leases", create.leases, 1, kLeasesMax, as_number},
       {"arena.ledgers", create.ledgers, 1, kLedgersMax, as_number},
       {"arena.sessions", create.sessions, 1, kSessionsMax, as_number},
@@ -464,8 +441,6 @@ MaybeFault find_fault(const Config& config) {
     return Fault{"journal.directory", "this key is required. Set it to a directory on a disk"};
   if (const std::string& cold = config.journal.cold_directory; !cold.empty() && cold[0] != '/')
     return Fault{"journal.cold_directory", "expected an absolute path, got " + base::quoted(cold)};
-  if (!config.journal.cold_directory.empty() && !config.journal.archive)
-    return Fault{"journal.cold_directory", "expected journal.archive = true with this key"};
   if (auto fault = find_out_of_range(config)) return fault;
   if (config.journal.segment_bytes % journal::kBlockBytes != 0)
     return Fault{"journal.segment", "expected a multiple of 4KiB, got " +

@@ -29,7 +29,6 @@ struct JournalConfig {
   uint64_t spin_us = 0;
   bool direct = true;  // O_DIRECT where the file system can
   bool in_memory = false;  // for tests: a directory in memory is taken, and nothing is durable
-  bool archive = false;    // keeps an archive; an active one is kept up in any case
   std::string cold_directory{};  // for archive files that are older than `cold_after`
   std::chrono::milliseconds cold_after{std::chrono::days(90)};
 };
@@ -86,8 +85,6 @@ struct Config {
   std::string book;        // its name
   CreateOptions create{};  // of a book that is not there yet; its directory too
   bool has_mode = false;   // create.mode was configured: it wins over one that the journal recorded
-  bool omits_window = false;   // arena.window is left to its default
-  bool omits_archive = false;  // journal.archive is left to its default
   bool omits_memory_max = false;  // arena.memory_max has this host's default
   std::vector<migration::DeletedKey> deleted_keys{};  // those that the file has
   std::vector<std::string> arena_keys{};  // the keys that the file's table [arena] has

@@ -5,7 +5,6 @@
 #include <sys/resource.h>
 
 #include "base/error.h"
-#include "history/archive.h"
 #include "maintenance/host/mounts.h"
 #include "maintenance/host/troubles.h"
 
@@ -78,8 +77,6 @@ Result<std::unique_ptr<journal::DirectoryStorage>> open_journal_directory(
   auto storage = journal::DirectoryStorage::open(
       config.directory, {.direct = config.direct, .limits = daemon_limits()});
   if (storage) warn_of_remote_disk((*storage)->describe());
-  if (storage && config.archive)
-    if (auto begun = history::activate_archive(config.directory); !begun) return begun.error();
   return storage;
 }
 

@@ -20,8 +20,8 @@ struct DivergentRecord {
   ArenaSource source;  // from which the records before it can be replayed
 };
 
-// Replays the journal from its oldest usable start, because release 0.2 may have taken a later
-// checkpoint from the wrong memory. Returns nothing if each record continues from those before it.
+// Replays the journal from its oldest usable start, because a later checkpoint may have been taken
+// from the wrong memory. Returns nothing if each record continues from those before it.
 Result<std::optional<DivergentRecord>> find_divergent_record(const journal::Storage& from,
                                                              const std::string& shm_directory);
 

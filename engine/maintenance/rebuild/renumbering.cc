@@ -41,7 +41,7 @@ Result<void> expect_renumberable(const commit::Store& store, const journal::Repl
 
 // The result replaces the archives of all hosts, whose files no longer fit afterwards.
 Result<void> expect_whole_history(const std::string& directory, Position last) {
-  if (!history::is_archive_active(directory)) return {};
+  if (!history::has_archive(directory)) return {};
   const auto archive = history::verify_archive(directory, last);
   if (!archive) return archive.error();
   if (archive->gaps.empty()) return {};

@@ -31,11 +31,6 @@ void ArchiveUpkeep::begin_if_due() {
   const std::array checkpoint{lines.checkpoint_ms.load_relaxed(),
                               lines.checkpoint_asked.load_relaxed(),
                               lines.checkpoint_answered.load_relaxed()};
-  // Without the key there is seldom an archive, so the start takes no thread for one.
-  if (due_ns_ == 0 && !config_.archive) {
-    checkpoint_ = checkpoint;
-    due_ns_ = base::monotonic_ns() + kUpkeepRestNs;
-  }
   if (checkpoint == checkpoint_ && base::monotonic_ns() < due_ns_) return;
   job_.begin([this, checkpoint] {
     checkpoint_ = checkpoint;

@@ -49,7 +49,6 @@ Checkpoints::Checkpoints(const commit::Store& store, journal::Storage& storage, 
       journal_id_(journal_id),
       shape_(shape),
       config_(config.checkpoint),
-      is_archive_configured_(config.journal.archive),
       last_ns_(base::monotonic_ns()) {}
 
 Checkpoints::~Checkpoints() {
@@ -209,24 +208,16 @@ Result<void> Checkpoints::write() {
   return {};
 }
 
-bool Checkpoints::must_archive() const {
-  return is_archive_configured_ || past::is_archive_active(storage_.describe());
-}
-
 Result<void> Checkpoints::update_archive(Position last) {
   const std::string directory = storage_.describe();
-  if (!past::is_archive_active(directory)) {
-    if (auto activated = past::activate_archive(directory); !activated) return activated;
+  if (!past::has_archive(directory)) {
+    if (auto made = past::ensure_archive(directory); !made) return made;
     log_event(Severity::warn, "archive_recreated", {{"directory", past::archive_path(directory)}});
   }
   return past::update_archive(directory, store_, last, {[this] { return must_stop(); }, &listing_cache_, passed_.files});
 }
 
 void Checkpoints::archive_up_to(Position last) {
-  if (!must_archive()) {
-    clear_trouble("archive_failed");
-    return;
-  }
   const auto done = update_archive(last);
   if (done) {
     archived_below_ = last.lsn() + 1;
@@ -249,7 +240,7 @@ uint64_t Checkpoints::needed_from() const {
   if (!names || names->size() < 2) return 0;
   const Position oldest = journal::checkpoint_position(names->back()).value_or(Position{});
   return std::min({oldest.lsn() + 1, holds_ ? holds_->lowest() : UINT64_MAX,
-                   must_archive() ? archived_below_ : UINT64_MAX});
+                   archived_below_});
 }
 
 void Checkpoints::tell_kept() {

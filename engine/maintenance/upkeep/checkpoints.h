@@ -69,7 +69,6 @@ class Checkpoints {
   uint64_t needed_from() const;
   Result<void> write();
   void mend_segment_headers();
-  bool must_archive() const;
   Result<void> update_archive(Position last);
   void archive_up_to(Position last);
   Result<uint64_t> copy_records(uint64_t from, uint64_t to,
@@ -84,7 +83,6 @@ class Checkpoints {
   const uint64_t journal_id_;
   const journal::BookShape& shape_;
   const CheckpointConfig config_;
-  const bool is_archive_configured_;
   uint64_t journal_begin_ = 0;
   std::function<uint64_t()> synced_lsn_{};
   const journal::SegmentHolds* holds_ = nullptr;

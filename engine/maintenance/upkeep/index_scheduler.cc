@@ -89,7 +89,8 @@ void IndexScheduler::begin_if_due() {
 void IndexScheduler::update() {
   Result<void> done;
   uint64_t indexed_lsn = UINT64_MAX;
-  if (history::is_archive_active(directory_)) {
+  // If the archive has been moved away, the next checkpoint creates it again.
+  if (history::has_archive(directory_)) {
     indexed_lsn_.store_relaxed(std::min(indexed_lsn_.load_relaxed(), handled_lsn_));
     const auto handled = history::update_index(catalog_, options_);
     if (handled)

@@ -19,8 +19,8 @@ class IndexScheduler {
   // Begins an update if enough records are new, a checkpoint was taken, or the last update failed.
   // May be called at any rate, and never blocks.
   void begin_if_due();
-  // Returns how many new durable records are not indexed. It is 0 without an active archive, and
-  // after a failure, which slower payments would not cure.
+  // Returns how many new durable records are not indexed. It is 0 after a failure, which slower
+  // payments would not cure.
   uint64_t count_lag() const;
 
  private:

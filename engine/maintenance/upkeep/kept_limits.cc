@@ -3,8 +3,6 @@
 #include <algorithm>
 
 #include "api/plan.h"
-#include "base/window.h"
-#include "history/archive.h"
 #include "support/event_log.h"
 
 namespace casbook::daemon {
@@ -23,8 +21,8 @@ struct ComparedLimit {
 std::vector<ComparedLimit> compare_limits(const Config& config, const arena::Mapping& book) {
   using arena::GrowingTable;
   const arena::Geometry& kept = book.geometry();
-  const auto configured = api::plan_arena(config.book, config.create, kept.hash_seed);
-  const auto by_default = api::plan_arena(config.book, {}, kept.hash_seed);
+  const auto configured = api::plan_arena(config.book, config.create);
+  const auto by_default = api::plan_arena(config.book, {});
   if (!configured || !by_default) return {};
   const arena::Geometry& wanted = configured->geometry;
   const arena::Geometry& usual = by_default->geometry;
@@ -34,16 +32,10 @@ std::vector<ComparedLimit> compare_limits(const Config& config, const arena::Map
       {"leases", wanted.leases, usual.leases, book.capacity(GrowingTable::leases), true},
       {"payments", wanted.payments, usual.payments, kept.payments},
       {"sessions", wanted.sessions, usual.sessions, kept.sessions},
-      {"records", wanted.records, usual.records, kept.records},
-      {"window", wanted.window_ms, usual.window_ms, kept.window_ms}};
+      {"records", wanted.records, usual.records, kept.records}};
   if (config.create.holds != 0 && wanted.hold_thousands != kept.hold_thousands)
     limits.push_back({"holds", config.create.holds, 0, book.capacity(GrowingTable::holds), true});
   return limits;
-}
-
-std::string format_limit(const ComparedLimit& limit, uint64_t value) {
-  if (limit.name != "window") return std::to_string(value);
-  return base::format_window(std::chrono::milliseconds(value));
 }
 
 }  // namespace
@@ -55,19 +47,13 @@ std::vector<KeptLimit> list_kept_limits(const Config& config, const arena::Mappi
         limit.wanted != limit.usual || std::ranges::count(config.arena_keys, limit.name) != 0;
     const bool is_met = limit.grows ? limit.wanted <= limit.kept : limit.wanted == limit.kept;
     if (!is_configured || is_met) continue;
-    const std::string wanted = format_limit(limit, limit.wanted);
+    const std::string wanted = std::to_string(limit.wanted);
     kept.push_back({.key = "arena." + limit.name,
                     .configured = wanted,
-                    .kept = format_limit(limit, limit.kept),
+                    .kept = std::to_string(limit.kept),
                     .hint = "Correct the key, or run casbook resize " + config.book + " --" +
                             limit.name + " " + wanted});
   }
-  const JournalConfig& journal = config.journal;
-  if (!config.omits_archive && !journal.archive && history::is_archive_active(journal.directory))
-    kept.push_back({.key = "journal.archive",
-                    .configured = "false",
-                    .kept = "true",
-                    .hint = "To stop archiving, move the journal's directory archive away"});
   return kept;
 }
 

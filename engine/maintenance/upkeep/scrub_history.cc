@@ -114,7 +114,7 @@ void ScrubPass::check_history(ArchiveProgress& progress, int64_t until_ns) {
 // compacted the entry itself, so the records that are not archived yet are fetched instead.
 void ScrubPass::archive_around_damage() {
   const std::string journal = storage_.describe();
-  if (!plan_.repairs.repair_history || !history::is_archive_active(journal)) return;
+  if (!plan_.repairs.repair_history || !history::has_archive(journal)) return;
   const auto segments = journal::list_segments(storage_, journal_id_);
   if (!segments || segments->empty()) return;
   std::vector<history::Range> archived{};

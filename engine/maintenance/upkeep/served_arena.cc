@@ -16,7 +16,8 @@
 namespace casbook::daemon {
 
 Result<LockedArena> lock_arena(const Config& config, arena::Layouts layouts) {
-  auto core = api::open_core(config.create.directory, config.book, arena::Access::read_write, layouts);
+  auto core =
+      api::open_core(config.create.directory, config.book, arena::Access::read_write, layouts);
   if (!core) return core.error();
   auto lock = LockFile::hold(*(*core)->mapping);
   if (!lock) return lock.error();

@@ -28,7 +28,8 @@ struct LockedArena {
   LockFile lock;
 };
 // Attaches the configured book. Errors: those of attaching; already_served.
-Result<LockedArena> lock_arena(const Config& config, arena::Layouts layouts = arena::Layouts::converted);
+Result<LockedArena> lock_arena(const Config& config,
+                               arena::Layouts layouts = arena::Layouts::converted);
 
 class ServedArena {
  public:

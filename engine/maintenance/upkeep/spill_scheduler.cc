@@ -181,8 +181,7 @@ void SpillScheduler::repair_gaps(const FetchRuns& fetch) {
 void SpillScheduler::compact() {
   const int64_t begun_ns = base::monotonic_ns();
   if (begun_ns < next_merge_ns_) return;
-  const auto compacted =
-      ids_.compact([this] { return compactor_.must_stop(); });
+  const auto compacted = ids_.compact([this] { return compactor_.must_stop(); });
   if (compacted) {
     if (*compacted)
       next_compaction_ns_ = 0;

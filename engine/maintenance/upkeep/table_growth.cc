@@ -86,8 +86,7 @@ Result<GrowthPlan> plan_growth(const Config& config, const api::Core& core, Grow
                                                std::to_string(most) + " for any book");
   const arena::Doublings now = file.doublings();
   const arena::Doublings next = now.with(table, now.of(table) + 1);
-  if (!file.reserved_doublings().covers(next))
-    return plan_growth_by_resize(config, core, table);
+  if (!file.reserved_doublings().covers(next)) return plan_growth_by_resize(config, core, table);
   if (arena::count_used_bytes(file.header(), next) > config.memory_bytes_max)
     return exceeds_memory_max(config);
   return GrowthPlan{.table = table, .doublings = next};
@@ -132,8 +131,7 @@ std::optional<GrowthPlan> TableGrowth::look(const api::Core& core) {
   }
   for (const GrowingTable table : arena::kGrowingTables) {
     auto plan = plan_if_due(core, table);
-    log::offer_growth(core.store, table,
-                      watch_of(table).obstacle.empty());
+    log::offer_growth(core.store, table, watch_of(table).obstacle.empty());
     if (plan) return plan;
   }
   return std::nullopt;

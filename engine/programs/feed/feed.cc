@@ -29,10 +29,10 @@ bool has_whole_id(const book::HoldTable& table, const book::HoldCell& hold) {
 
 }  // namespace
 
-Feed::Feed(std::shared_ptr<api::Core> core, Target& target, cli::Gaps gaps, Progress& progress)
+Feed::Feed(std::shared_ptr<api::Core> core, Target& target, bool accepts_gaps, Progress& progress)
     : core_(std::move(core)),
       target_(target),
-      gaps_(gaps),
+      accepts_gaps_(accepts_gaps),
       progress_(progress),
       rows_(*core_, target.is_cache()) {}
 
@@ -152,11 +152,9 @@ Result<void> Feed::take_from_journal(uint64_t last_lsn) {
 Result<void> Feed::bridge_gap(uint64_t next_kept_lsn) {
   const std::string lack = "this host no longer has the records from LSN " +
                            std::to_string(next_lsn()) + " to " + std::to_string(next_kept_lsn - 1);
-  const bool may_be_elsewhere = core_->store.is_replicated() && sent_ != Position{};
   // A new feed misses nothing if it begins where the history does.
   const bool is_beginning = next_lsn() == commit::kFirstLsn && next_kept_lsn <= dropped_lsn_ + 1;
-  if (!is_beginning &&
-      (gaps_ == cli::Gaps::by_book ? may_be_elsewhere : gaps_ == cli::Gaps::refused))
+  if (!is_beginning && !accepts_gaps_)
     return base::error_of(
         Code::past_missing,
         lack +

@@ -2,21 +2,21 @@
 //
 // 1. It maps the book read-only, and so never delays payments.
 // 2. No row is written before all that it shows has the book's best level.
-// 3. Records are sent in order, each once. Those that this host lacks are named by a gap, which is
-//    committed together with a snapshot.
+// 3. Records are sent in order, each once. It stops at those that this host lacks, unless the user
+//    accepts gaps, or the target is empty and they are dropped history. They are then named by a
+//    gap, which is committed together with a snapshot.
 //
 // All its progress is stored in the target, so after any error it is replaced by a new Feed.
 #pragma once
 
 #include "feed/progress.h"
 #include "feed/rows.h"
-#include "shared/feed_options.h"
 
 namespace casbook::feed {
 
 class Feed {
  public:
-  Feed(std::shared_ptr<api::Core> core, Target& target, cli::Gaps gaps, Progress& progress);
+  Feed(std::shared_ptr<api::Core> core, Target& target, bool accepts_gaps, Progress& progress);
 
   // Opens the target. Fails with its errors, account_missing if the book has no accounts, undone if
   // the target has records that the book has lost, or wait_timeout if this host is behind it.
@@ -46,7 +46,7 @@ class Feed {
 
   const std::shared_ptr<api::Core> core_;
   Target& target_;
-  const cli::Gaps gaps_;
+  const bool accepts_gaps_;
   Progress& progress_;
   RowMaker rows_;
   const std::unique_ptr<log::Record> record_ = std::make_unique<log::Record>();

@@ -22,7 +22,7 @@ namespace {
 //
 // There is no election and no lock. The target refuses every batch that does not continue from its
 // position, so a feed that takes over too early only sends the other feed to stand by. This also
-// works through a connection pooler, and beside feeds of earlier releases.
+// works through a connection pooler.
 class Standby {
  public:
   Standby(const api::Core& core, Target& target) : core_(core), target_(target) {}
@@ -149,7 +149,7 @@ class Runner {
   // repeats only after another feed has made progress.
   Result<void> send_once(const std::shared_ptr<api::Core>& core) {
     for (std::optional<uint64_t> goal_lsn;;) {
-      Feed feed(core, target_, options_.gaps, progress_);
+      Feed feed(core, target_, options_.gaps == cli::Gaps::accepted, progress_);
       if (auto resumed = feed.resume(); !resumed) return resumed;
       if (goal_lsn && feed.position().lsn() >= *goal_lsn) return {};
       if (!goal_lsn) {
@@ -173,7 +173,7 @@ class Runner {
   }
 
   Error send(const std::shared_ptr<api::Core>& core) {
-    Feed feed(core, target_, options_.gaps, progress_);
+    Feed feed(core, target_, options_.gaps == cli::Gaps::accepted, progress_);
     if (auto resumed = feed.resume(); !resumed) return resumed.error();
     for (;; std::this_thread::sleep_for(kPollPause)) {
       if (auto advanced = feed.advance(); !advanced) return advanced.error();

@@ -19,7 +19,6 @@
 #include "base/sleep.h"
 #include "book/accounts/payment_record.h"
 #include "book/accounts/slot_table.h"
-#include "book/ids/age.h"
 #include "book/ids/payment_ids.h"
 #include "book/spill/spill_state.h"
 #include "history/retention.h"
@@ -32,6 +31,7 @@
 #include "log/incarnations.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
+#include "migration/formats/former_cells.h"
 #include "spill/run_directory.h"
 
 namespace casbook::backup {
@@ -43,6 +43,7 @@ constexpr const char* kFirstBackupMark = "unfinished.backup";
 constexpr const char* kHasOtherRecords =
     "has records that the book lacks, as happens when a disk is rolled back. To keep their "
     "payments, see 'A disk that was rolled back' in runbook.md";
+constexpr const char* kLacksOldIds = "the backup would be incomplete without its old payment IDs: ";
 constexpr int64_t kBackupRetryNs = 50'000'000;
 constexpr uint32_t kBackupTriesMax = 40;
 constexpr int64_t kNoteIntervalMs = 5000;
@@ -101,7 +102,7 @@ Result<void> describe_original(const Original& original, Archive archive, Manife
   head.dropped_lsn = retention->dropped_lsn;
   next.tail.begins_ms = retention->begins_ms;
   head.incarnation = log::Ancestry(original.book).incarnation_of(original.last);
-  if (archive == Archive::included) head.archive = read_archive_state(original.directory);
+  if (archive == Archive::included) head.has_archive = history::has_archive(original.directory);
   return {};
 }
 
@@ -228,7 +229,9 @@ Result<void> BackupWriter::compare_last_record(const Original& original) {
   may_reuse_runs_ = *runs == HistoryMatch::same;
   const book::Tables tables(original.book);
   // The backup may be from a time when the book forgot IDs.
-  if (manifest_.head.last.value <= book::PaymentIds(original.book, tables).reuse_horizon()) return {};
+  if (migration::has_finite_window(original.book.mapping().geometry()) ||
+      manifest_.head.last.value <= book::PaymentIds(original.book, tables).reuse_horizon())
+    return {};
   HistoryReader saved(path_, manifest_.head.last, &manifest_.files);
   if (*runs == HistoryMatch::different ||
       lacks_last_payment(original.book, saved, manifest_.head.last))
@@ -297,15 +300,25 @@ Result<void> BackupWriter::save_checkpoint(const Original& original, const journ
   if (auto saved =
           save_runs(original.directory, path_, position, spilled, next.files, may_reuse_runs_);
       !saved)
-    return base::reword(
-        saved.error(),
-        "the backup would be incomplete without its old payment IDs: " + saved.error().detail);
+    return base::reword(saved.error(), kLacksOldIds + saved.error().detail);
   const auto copied = copy_checkpoint(**file, position, *target_, checkpoint_);
   if (!copied)
     return base::reword(copied.error(), "cannot copy " + from.describe() + "/" + name + ": " +
                                             copied.error().detail);
   next.files[checkpoint_.name] = *copied;
   thin_checkpoints(next.files);
+  return {};
+}
+
+// A single host's converted checkpoint can have the position of the backup's newest one, and is
+// then not copied. A restore repeats the conversion, but needs the runs that it has written.
+Result<void> BackupWriter::add_converted_runs(const Original& original, Manifest& next) const {
+  const Position own = find_newest_checkpoint(next.files);
+  if (own.value == 0 || has_converted_checkpoint(*target_, own) ||
+      !has_converted_checkpoint(journal::DirectoryStorage::at(original.directory), own))
+    return {};
+  if (auto saved = save_runs(original.directory, path_, own, own.value, next.files, false); !saved)
+    return base::reword(saved.error(), kLacksOldIds + saved.error().detail);
   return {};
 }
 
@@ -370,7 +383,7 @@ Result<void> BackupWriter::add_records(const Original& original, Manifest& next)
         find_dated_mark(std::bind_front(&HistoryReader::read_mark, &reader), next.head.last.lsn())
             .value_or(RecordMark{});
   if (is_current_ && checkpoint == find_newest_checkpoint(manifest_.files)) return {};
-  const bool wants_all = archive_ == Archive::included && next.head.archive != ArchiveState::none;
+  const bool wants_all = archive_ == Archive::included && next.head.has_archive != 0;
   const uint64_t since = (is_first ? checkpoint : manifest_.head.last).lsn();
   const uint64_t after = wants_all ? std::min(since, next.head.dropped_lsn) : since;
   if (auto filled = copy.fill(reader, {after + 1, checkpoint.lsn()}); !filled) return filled;
@@ -409,8 +422,9 @@ Result<BackupReport> BackupWriter::try_update(const Original& original) {
   if (done && lacks_space_ && manifest_.head.incarnation != 0 && !has_readers(*lock_))
     (void)!remove_unlisted(*target_, manifest_.files);
   if (done) done = expect_continuation(original);
-  if (done && (!is_current_ || cached_arena_ != original.book.mapping().header().incarnation))
-    done = compare_last_record(original);
+  const bool is_new_arena =
+      !is_current_ || cached_arena_ != original.book.mapping().header().incarnation;
+  if (done && is_new_arena) done = compare_last_record(original);
   Manifest next = manifest_;
   if (done && !is_current_) done = forget_lost_files(next);
   const FileList former = next.files;
@@ -419,6 +433,7 @@ Result<BackupReport> BackupWriter::try_update(const Original& original) {
     done = journal::restrict_directory(path_, {next.head.shape.mode, next.head.shape.group});
   if (done) done = add_beginning(original, next);
   if (done) done = add_checkpoint(original, next);
+  if (done && is_new_arena) done = add_converted_runs(original, next);
   if (done) done = add_small_files(original, next);
   if (done) done = add_records(original, next);
   if (done) done = commit(std::move(next));
@@ -430,7 +445,7 @@ Result<BackupReport> BackupWriter::try_update(const Original& original) {
   for (const auto& [path, file] : manifest_.files)
     if (!former.contains(path)) report.copied_bytes += file.bytes;
   report.has_gaps =
-      head.archive != ArchiveState::none &&
+      head.has_archive != 0 &&
       !find_missing_records(manifest_.files, {head.dropped_lsn + 1, head.last.lsn()}).empty();
   return report;
 }

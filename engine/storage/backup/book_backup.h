@@ -52,7 +52,7 @@ class BackupWriter {
   void set_keeping(TargetDurability durability) { durability_ = durability; }
   // Makes the updates keep the files that they replace (backup_lock.h).
   void keep_replaced_files() { replaced_.emplace(); }
-  // Says that the caller has found the backup of release 0.4 in the target to be one history.
+  // Says that the caller has found the backup in the target to be one history.
   void trust_history() { is_trusted_ = true; }
   // Brings the backup up to `original.last`. In a cluster, a later call stops earlier if this
   // host's disk lags. The first call locks the target for the life of the writer. Errors:
@@ -78,6 +78,7 @@ class BackupWriter {
                                const std::string& name, uint64_t spilled, Manifest& next);
   Result<void> add_beginning(const Original& original, Manifest& next);
   Result<void> add_checkpoint(const Original& original, Manifest& next);
+  Result<void> add_converted_runs(const Original& original, Manifest& next) const;
   Result<void> add_small_files(const Original& original, Manifest& next);
   Result<void> add_records(const Original& original, Manifest& next);
   Result<void> commit(Manifest next);

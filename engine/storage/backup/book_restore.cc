@@ -183,8 +183,7 @@ Result<void> restore_records(const RestoreSource& from, history::Range wanted,
     if (auto saved = copy.salvage(*journal->history, wanted); !saved) return saved;
   if (copy.damage() || (!from.journals.empty() && find_missing_records(files, wanted).empty()))
     return {};
-  if (from.archive != ArchiveState::none || from.manifest)
-    return from.tolerate(copy.damage().error());
+  if (from.has_archive || from.manifest) return from.tolerate(copy.damage().error());
   from.warn("the history in " + from.directory() +
             " was not copied: " + copy.damage().error().message());
   return {};
@@ -259,10 +258,20 @@ Result<void> restore_runs(const Start& start, uint64_t spilled, const std::strin
   return trimmed ? sound : trimmed;
 }
 
-Result<void> restore_later_runs(const RestoreSource& from, uint64_t spilled, const std::string& to) {
-  if (auto removed = spill::trim_runs(book::id_runs_path(to), 0); !removed) return removed;
+Result<void> restore_later_runs(const RestoreSource& from, uint64_t spilled,
+                                const std::string& to) {
+  const std::string directory = book::id_runs_path(to);
+  if (auto removed = spill::trim_runs(directory, 0); !removed) return removed;
   const Start& newest = from.starts.front();
-  return newest.position().value < spilled ? Result<void>() : restore_runs(newest, spilled, to);
+  if (newest.position().value < spilled) return {};
+  auto restored = restore_runs(newest, spilled, to);
+  if (newest.header.shape.header.geometry.is_converted()) return restored;
+  // Runs that end before the conversion are the former book's, and lack the IDs that it forgot.
+  const auto runs = spill::list_runs(directory);
+  if (!runs) return runs.error();
+  if (!spill::find_gaps(*runs, spilled).empty())
+    if (auto removed = spill::trim_runs(directory, 0); !removed) return removed;
+  return restored;
 }
 
 Result<void> adopt_last_run(const commit::Store& book, const std::string& directory) {
@@ -292,31 +301,23 @@ Result<std::vector<history::Range>> restore_history(const RestoreSource& from,
         Code::damaged, from.directory() + " lacks history that the backup could not read"));
     if (!accepted) return accepted.error();
   }
-  bool has_records = false;
-  for (const RestoreSource* const part : from.parts()) {
-    const auto first = part->history->find(commit::kFirstLsn);
-    if (!first) return first.error();
-    has_records |= *first && (*first)->range.first <= last_lsn;
-  }
   FileList files;
-  uint64_t kept_after = dropped_lsn;
-  if (from.archive != ArchiveState::none || dropped_lsn != 0 || has_records) {
-    auto done = from.archive == ArchiveState::active ? history::activate_archive(directory)
-                                                     : history::ensure_archive(directory);
-    if (done) done = restore_records(from, {dropped_lsn + 1, last_lsn}, places, directory, files);
-    const auto drop = done ? restore_drop(from, files, last_lsn, directory) : done.error();
-    if (!drop) return drop.error();
-    kept_after = drop->dropped_lsn;
-    const size_t notes = journal::count_notes_before(from.notes, checkpoint);
-    for (size_t i = 0; done && i < notes; ++i) done = journal::write_resize_note(to, from.notes[i]);
-    if (!done) return done.error();
-  }
-  warn_of_gaps(from, find_missing_records(files, {kept_after + 1, last_lsn}));
+  auto done = history::ensure_archive(directory);
+  if (done) done = restore_records(from, {dropped_lsn + 1, last_lsn}, places, directory, files);
+  const auto drop = done ? restore_drop(from, files, last_lsn, directory) : done.error();
+  if (!drop) return drop.error();
+  const size_t notes = journal::count_notes_before(from.notes, checkpoint);
+  for (size_t i = 0; done && i < notes; ++i) done = journal::write_resize_note(to, from.notes[i]);
+  // Only the archive of a converted book promises a beginning, which another copy may still have.
+  if (done && !(from.has_archive && checkpoint.shape.header.geometry.is_converted()))
+    done = history::drop_missing_beginning(directory, Position{checkpoint.position});
+  if (!done) return done.error();
+  warn_of_gaps(from, find_missing_records(files, {drop->dropped_lsn + 1, last_lsn}));
   return find_missing_records(files, {commit::kFirstLsn, last_lsn});
 }
 
 void warn_of_gaps(const RestoreSource& source, std::span<const history::Range> gaps) {
-  if (gaps.empty() || source.archive == ArchiveState::none) return;
+  if (gaps.empty() || !source.has_archive) return;
   source.warn("the history in " + source.directory() + " has gaps, beginning with " +
               describe_records(gaps.front()) +
               ". Old payments may be missing from statements, and refunds of them may fail");

@@ -32,12 +32,14 @@ constexpr const char* kRestoredPrefix = "restored-";
 // Copies the ID runs for `start`, up to the position `spilled`. It reports a damaged run only
 // after it has copied the others. Errors: damaged, any disk error.
 Result<void> restore_runs(const Start& start, uint64_t spilled, const std::string& to);
-// Replaces the runs in `to` by those of the newest state, if that has spilled as far.
+// Replaces the runs in `to` by those that a conversion has written up to `spilled`. If the source
+// lacks them, no runs remain, so that the daemon rebuilds them from the history.
 Result<void> restore_later_runs(const RestoreSource& from, uint64_t spilled, const std::string& to);
 // The last run for a beginning (history/retention.h) may have been merged by a later incarnation,
 // which `book` does not know. This gives it to the incarnation of its last position.
 Result<void> adopt_last_run(const commit::Store& book, const std::string& directory);
-// Copies the history up to a checkpoint, and returns the records that are missing or dropped.
+// Copies the history up to a checkpoint, and returns the records that are missing or dropped. A
+// missing beginning becomes dropped history if the source has no archive or is not converted.
 Result<std::vector<history::Range>> restore_history(const RestoreSource& from,
                                                     const journal::CheckpointHeader& checkpoint,
                                                     const HistoryDirectories& places,

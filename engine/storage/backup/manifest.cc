@@ -5,7 +5,7 @@
 #include "backup/file_copy.h"
 #include "base/assert.h"
 #include "base/error.h"
-#include "history/archive.h"
+#include "history/archive_file.h"
 #include "spill/run_directory.h"
 
 namespace casbook::backup {
@@ -30,12 +30,6 @@ uint64_t sum_manifest(const std::string& bytes) {
 }
 
 }  // namespace
-
-ArchiveState read_archive_state(const std::string& journal_directory) {
-  if (!history::has_archive(journal_directory)) return ArchiveState::none;
-  return history::is_archive_active(journal_directory) ? ArchiveState::active
-                                                       : ArchiveState::paused;
-}
 
 Result<Manifest> read_manifest(const journal::Storage& backup, const std::string& name) {
   const auto file = backup.open(name, journal::Storage::Access::read);

@@ -20,7 +20,7 @@ constexpr const char* kEarlierManifestPrefix = "manifest-";
 constexpr const char* kConfigCopyName = "config.toml";
 constexpr const char* kSavedConfigPrefix = "config-";
 // A backup's checkpoints have this number in `reserved_time`, so a backup that lacks its manifest
-// cannot pass for one of an earlier release.
+// cannot pass for the older kind, which has none.
 constexpr uint64_t kManifestMagic = 0x464d4b4f4f4243;  // "CBOOKMF"
 constexpr const char* kArchiveFolder = "archive/";
 constexpr const char* kRunsFolder = "ids/";
@@ -44,13 +44,10 @@ struct ListedFile {
 // The keys are paths within the backup.
 using FileList = std::map<std::string, ListedFile>;
 
-enum class ArchiveState : uint32_t { none, paused, active };
-ArchiveState read_archive_state(const std::string& journal_directory);
-
 struct ManifestHead {
   uint64_t magic = kManifestMagic;
   uint32_t format = 1;
-  ArchiveState archive = ArchiveState::none;
+  uint32_t has_archive = 0;  // It is 0 if the archive is left out, or if the book has none.
   uint64_t file_count = 0;
   uint64_t incarnation = 0;
   Position last{};
@@ -62,7 +59,7 @@ struct ManifestHead {
 static_assert(offsetof(ManifestHead, shape) == 64 && sizeof(ManifestHead) == 576);
 static_assert(std::has_unique_object_representations_v<ManifestHead>);
 
-// Follows the entries. Release 0.4 ignores it, and writes zeros there.
+// Follows the entries. An older manifest has zeros there.
 struct ManifestTail {
   RecordMark witness{};   // the last dated record up to `last`, if it is known
   int64_t begins_ms = 0;  // as in history::Retention

@@ -54,7 +54,7 @@ Result<void> read_source_manifest(RestoreSource& source) {
     if (!whole && !path.starts_with(kSavedConfigPrefix)) return whole;
   }
   source.last = manifest->head.last;
-  source.archive = manifest->head.archive;
+  source.has_archive = manifest->head.has_archive != 0;
   // What the backup had copied before a drop is restored too.
   const auto dropped = find_missing_records(manifest->files, {1, manifest->head.dropped_lsn});
   source.retention.dropped_lsn = dropped.empty() ? 0 : dropped.back().last;
@@ -137,7 +137,7 @@ Result<void> inspect_without_manifest(RestoreSource& source, SourceKind kind) {
   const auto retention = history::read_retention(source.directory());
   if (!retention) return retention.error();
   source.retention = *retention;
-  source.archive = read_archive_state(source.directory());
+  source.has_archive = history::has_archive(source.directory());
   const auto is_marked = [](const Start& start) {
     return start.header.reserved_time == kManifestMagic;
   };
@@ -152,7 +152,7 @@ Result<void> inspect_without_manifest(RestoreSource& source, SourceKind kind) {
     if (source.end) source.end = journal::expect_segments(*source.storage);
     return found;
   }
-  // Scripts for release 0.1 ship only the checkpoint, and name it.
+  // A backup script may ship only the checkpoint, and name it.
   if (kind == SourceKind::one_file && source.storage->lacks(kLockName)) {
     source.warn("the checkpoint was taken out of its backup, so the history may be missing");
     return {};

@@ -1,4 +1,4 @@
-// The directory that a restore reads: a backup with a manifest, a backup of an earlier release, or
+// The directory that a restore reads: a backup with a manifest, an older backup without one, or
 // a journal, whose daemon may be running. add_journal() adds further journals to it.
 #pragma once
 
@@ -36,7 +36,7 @@ struct RestoreSource {
   Result<void> end;            // An error says why there may be unreadable records after `last`.
   uint64_t promised_term = 0;  // The original may have used the terms up to this one.
   history::Retention retention;
-  ArchiveState archive = ArchiveState::none;
+  bool has_archive = false;
   bool is_journal = false;
   bool accepts_gaps = false;
   Warn warn;

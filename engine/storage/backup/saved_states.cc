@@ -20,15 +20,17 @@ constexpr size_t kExtraRunsMax = 48;
 Result<ListedFile> copy_part_of_run(const book::RunReader& run, book::SpillRange range,
                                     journal::Storage& to) {
   const spill::MergeTarget target{to, "part", base::random_word(), range};
-  const auto written = spill::merge_id_runs({&run, 1}, target, {}, [] { return false; });
+  const auto written = spill::merge_id_runs({&run, 1}, target, [] { return false; });
   return written ? measure_file(to, range.name()) : written.error();
 }
 
-// Returns the runs of the newest checkpoint, unless they are too many or mostly expired.
-std::vector<book::SpillRange> choose_reused_runs(const FileList& files,
+// Returns the runs of the newest checkpoint, unless they are too many or precede the conversion.
+std::vector<book::SpillRange> choose_reused_runs(const std::string& backup, const FileList& files,
                                                  const spill::OpenChain& chain) {
   const std::vector<Position> checkpoints = checkpoints_in(files);
-  if (checkpoints.empty()) return {};
+  if (checkpoints.empty() ||
+      !has_converted_checkpoint(journal::DirectoryStorage::at(backup), checkpoints.back()))
+    return {};
   std::vector<book::SpillRange> reused = runs_of(files, checkpoints.back());
   uint64_t reused_bytes = 0;
   uint64_t current_bytes = 0;
@@ -44,7 +46,8 @@ std::vector<book::SpillRange> choose_reused_runs(const FileList& files,
 
 Result<void> save_runs(const std::string& from, const std::string& to, Position checkpoint,
                        uint64_t spilled, FileList& files, bool may_reuse) {
-  CASBOOK_ASSERT(!files.contains(journal::checkpoint_name(checkpoint)));
+  CASBOOK_ASSERT(
+      std::ranges::all_of(checkpoints_in(files), [&](Position own) { return own <= checkpoint; }));
   const auto chain = spill::open_chain(book::id_runs_path(from));
   if (!chain) return chain.error();
   const uint64_t needed = std::min(spilled, checkpoint.value);
@@ -52,7 +55,7 @@ Result<void> save_runs(const std::string& from, const std::string& to, Position 
   const auto storage = journal::DirectoryStorage::open(book::id_runs_path(to));
   if (!storage) return storage.error();
   std::vector<book::SpillRange> ranges;
-  if (may_reuse) ranges = choose_reused_runs(files, *chain);
+  if (may_reuse) ranges = choose_reused_runs(to, files, *chain);
   for (const book::RunReader& run : chain->runs) {
     const book::SpillRange range{ranges.empty() ? 0 : ranges.back().until, run.range().until};
     if (range.after >= needed || !run.range().has(range.after + 1)) continue;
@@ -78,6 +81,11 @@ Result<void> save_runs(const std::string& from, const std::string& to, Position 
     file.last_checkpoint = checkpoint;
   }
   return {};
+}
+
+bool has_converted_checkpoint(const journal::Storage& storage, Position position) {
+  const auto header = journal::read_checkpoint_header(storage, journal::checkpoint_name(position));
+  return header && header->shape.header.geometry.is_converted();
 }
 
 Result<HistoryMatch> compare_runs(const std::string& from, const std::string& to,

@@ -82,7 +82,7 @@ Result<void> add_journal(RestoreSource& source, const std::string& path) {
     source.end = journal.end;
   source.last = std::max(source.last, journal.last);
   source.promised_term = std::max(source.promised_term, journal.promised_term);
-  source.archive = std::max(source.archive, journal.archive);
+  source.has_archive |= journal.has_archive;
   source.is_journal |= journal.is_journal;
   const history::Retention drop = journal.retention.dropped_lsn > source.retention.dropped_lsn
                                       ? journal.retention

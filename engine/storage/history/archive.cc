@@ -13,14 +13,6 @@ namespace casbook::history {
 
 namespace {
 
-// An empty file in the archive's directory.
-constexpr const char* kPausedName = "paused";
-
-bool is_paused(const std::string& journal_directory) {
-  // In doubt the archive counts as active, which keeps more.
-  return journal::DirectoryStorage::at(archive_path(journal_directory)).has(kPausedName);
-}
-
 ArchiveWriter::IncarnationOf find_incarnations_in(const commit::Store& book) {
   return [ancestry = log::Ancestry(book)](Position last) { return ancestry.incarnation_of(last); };
 }
@@ -134,25 +126,9 @@ Result<ArchiveReport> verify_extents(const StoredRecords& stored, std::set<std::
 
 }  // namespace
 
-bool is_archive_active(const std::string& journal_directory) {
-  return has_archive(journal_directory) && !is_paused(journal_directory);
-}
-
-Result<void> activate_archive(const std::string& journal_directory) {
-  if (is_archive_active(journal_directory)) return {};
-  const auto archive = journal::DirectoryStorage::open(archive_path(journal_directory));
-  if (!archive) return archive.error();
-  if (!is_paused(journal_directory)) return {};
-  if (auto removed = (*archive)->remove(kPausedName); !removed) return removed;
-  return (*archive)->sync_directory();
-}
-
 Result<void> ensure_archive(const std::string& journal_directory) {
-  if (has_archive(journal_directory)) return {};
   const auto archive = journal::DirectoryStorage::open(archive_path(journal_directory));
-  if (!archive) return archive.error();
-  if (const auto mark = (*archive)->create(kPausedName); !mark) return mark.error();
-  return (*archive)->sync_directory();
+  return archive ? Result<void>() : archive.error();
 }
 
 Result<void> drop_missing_beginning(const std::string& journal_directory, Position last) {
@@ -161,8 +137,7 @@ Result<void> drop_missing_beginning(const std::string& journal_directory, Positi
   if (!(*stored)->cold_state()) return (*stored)->cold_state();
   const std::vector<Range> gaps = (*stored)->list_gaps(last.lsn());
   if (gaps.empty() || gaps.front().first != (*stored)->dropped_lsn() + 1) return {};
-  if (auto made = journal::DirectoryStorage::open(archive_path(journal_directory)); !made)
-    return made.error();
+  if (auto made = ensure_archive(journal_directory); !made) return made;
   return mark_dropped(journal_directory, {gaps.front().last});
 }
 
@@ -202,13 +177,14 @@ Result<void> rewrite_history(const std::string& from, const std::string& to, Pos
                              const RewriteRecord& rewrite) {
   const auto stored = StoredRecords::open(from, last);
   if (!stored) return stored.error();
-  const Extent* const first = (*stored)->find(commit::kFirstLsn);
-  if (!has_archive(from) && (!first || first->range.first > last.lsn())) return {};
-  if (auto made = is_archive_active(from) ? activate_archive(to) : ensure_archive(to); !made)
-    return made;
+  Retention retention = (*stored)->retention();
+  if (!has_archive(from)) {
+    const Extent* const first = (*stored)->find(commit::kFirstLsn);
+    retention.dropped_lsn = first ? std::min(first->range.first - 1, last.lsn()) : last.lsn();
+  }
   const auto archive = journal::DirectoryStorage::open(archive_path(to));
   if (!archive) return archive.error();
-  if (auto marked = mark_dropped(to, (*stored)->retention()); !marked) return marked;
+  if (auto marked = mark_dropped(to, retention); !marked) return marked;
   return ArchiveFiller(**stored, **archive, nullptr, {}, rewrite).fill(last.lsn());
 }
 

@@ -1,16 +1,12 @@
-// The archive of a journal: the directory `archive` in it. While the archive is active, no record
-// leaves the journal before the archive has it. A paused archive only keeps the history that a
-// resize, an upgrade or a restore would otherwise have dropped. Everything here blocks.
+// The archive of a journal: the directory `archive` in it. No record leaves the journal before the
+// archive has it. A journal that is not converted may have no archive. Everything here blocks.
 #pragma once
 
 #include "history/stored_records.h"
 
 namespace casbook::history {
 
-bool is_archive_active(const std::string& journal_directory);
-// Makes the directory if it is missing, and ends a pause.
-Result<void> activate_archive(const std::string& journal_directory);
-// Makes a paused archive, unless there is an archive. A crash may leave it active.
+// Creates the directory if it is missing.
 Result<void> ensure_archive(const std::string& journal_directory);
 
 // Records it as dropped history if the journal lacks the book's first records, so that readers do
@@ -37,9 +33,8 @@ Result<void> archive_ring(const std::string& journal_directory, const commit::St
 
 // Changes a record whose cells have that layout. The record keeps its LSN.
 using RewriteRecord = std::function<void(const arena::FixedHeader& layout, log::Record& record)>;
-// Gives `to` an archive with the rewritten form of all records that `from` has up to `last`. It is
-// active only if the archive of `from` is. Does nothing if `from` has neither an archive nor
-// records.
+// Gives `to` an archive with the rewritten form of all records that `from` has up to `last`. If
+// `from` has no archive, the records before its first one count as dropped.
 Result<void> rewrite_history(const std::string& from, const std::string& to, Position last,
                              const RewriteRecord& rewrite);
 

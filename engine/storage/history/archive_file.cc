@@ -11,22 +11,13 @@
 #include "arena/header.h"
 #include "base/error.h"
 #include "history/archive_format.h"
+#include "migration/formats/large_frames.h"
 
 namespace casbook::history {
 
 using journal::kBlockBytes;
 
 namespace {
-
-// Begins a section in formats 1 and 2.
-struct FrameHeader {
-  uint64_t last_lsn;
-  uint32_t compressed_bytes;
-  uint32_t body_bytes;
-  uint64_t body_checksum;
-  uint64_t checksum;
-};
-static_assert(sizeof(FrameHeader) == 32 && std::has_unique_object_representations_v<FrameHeader>);
 
 Error damage_in(const journal::Storage& storage, const std::string& name, const std::string& what) {
   return base::error_of(Code::damaged, storage.describe() + "/" + name + ": " + what +
@@ -186,7 +177,7 @@ class FrameReader {
     return {};
   }
   Result<void> read_header_as_directory() {
-    FrameHeader head{};
+    migration::LargeFrameHeader head{};
     if (auto read = fetch_into(offset_, head); !read) return read;
     if (head.checksum != sum_header(head, lsn_)) return damage("the header of a frame");
     const uint64_t section_bytes = journal::round_up_to_block(sizeof head + head.compressed_bytes);
@@ -203,7 +194,7 @@ class FrameReader {
   Result<void> find_frame() {
     if (next_frame_ == directory_.count) {
       next_frame_ = 0;
-      const bool has_directory = header_.format >= kFirstFormatWithDirectories;
+      const bool has_directory = !migration::has_large_frames(header_.format);
       if (auto read = has_directory ? read_directory() : read_header_as_directory(); !read)
         return read;
     }

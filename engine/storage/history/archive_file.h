@@ -34,7 +34,7 @@ struct ArchiveHeader {
   arena::FixedHeader layout;  // of the arena whose cells the records name
   uint64_t checksum;
   // The incarnation of the last record, and a checksum of that id. Both are 0 if it is not known,
-  // as in the files of release 0.2, which ignores these bytes.
+  // as in files of format 1.
   uint64_t incarnation, incarnation_checksum;
 
   std::string name() const { return ArchiveBounds{first, last}.name(); }
@@ -45,7 +45,7 @@ static_assert(offsetof(ArchiveHeader, layout) == 88 && sizeof(ArchiveHeader) == 
 static_assert(std::has_unique_object_representations_v<ArchiveHeader>);
 
 // Follows the header, and lets a reader find a section without reading the earlier ones. It is all
-// zeros in the files of release 0.2.
+// zeros in files of format 1.
 struct SectionTable {
   static constexpr uint64_t kSectionsMax = 436;
   struct Place {

@@ -2,8 +2,6 @@
 //
 //   file      header and table of sections | section | section ...
 //   section   directory of frames | frame | frame ... | zeros up to a block boundary
-//
-// In formats 1 and 2, a section has one large frame and a header in place of the directory.
 #pragma once
 
 #include "base/assert.h"
@@ -14,8 +12,7 @@ namespace casbook::history {
 
 constexpr uint64_t kArchiveMagic = 0x52414b4f4f4243;  // "CBOOKAR"
 constexpr uint32_t kArchiveFormat = 3;                // Bump it when a byte changes its meaning.
-constexpr uint32_t kFirstFormatWithDirectories = 3;
-constexpr uint64_t kFrameBytesMax = 1 << 20;  // of a body, as release 0.2 filled it
+constexpr uint64_t kFrameBytesMax = 1 << 20;          // of a body, which format 1 fills
 
 // Only the first `count` frames are stored.
 struct FrameDirectory {

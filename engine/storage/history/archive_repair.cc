@@ -102,8 +102,7 @@ Result<void> RecordReceiver::take_layout(std::span<const std::byte> message) {
   arena::FixedHeader layout{};
   if (message.size() != sizeof layout) return describe_mismatch();
   std::memcpy(&layout, message.data(), sizeof layout);
-  if (!arena::check_layout(layout) ||
-      layout.geometry.hash_seed != lineage_.hash_seed)
+  if (!arena::check_layout(layout) || layout.geometry.hash_seed != lineage_.hash_seed)
     return describe_mismatch();
   expects_layout_ = false;
   const uint64_t digest = journal::digest_cell_layout(layout);

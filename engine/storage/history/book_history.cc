@@ -144,7 +144,7 @@ Result<void> BookHistory::check_served(Account account, uint64_t lsn) {
 
 bool BookHistory::is_fetching() const {
   const Contents& contents = timeline_->contents();
-  if (!timeline_->core().store.is_replicated() || !contents.is_archive_active) return false;
+  if (!timeline_->core().store.is_replicated()) return false;
   const RangeSet gaps =
       subtract_ranges({{contents.dropped_lsn + 1, end().lsn()}}, timeline_->runs());
   const auto journal = journal::DirectoryStorage::at(timeline_->directory());
@@ -211,18 +211,15 @@ Result<void> BookHistory::read_movements(const AccountBalance& opening, Period p
                                            " does not start from the account's previous balance");
 }
 
-// After a drop the book itself knows that an ID is unused, unless it has forgotten dropped ones.
-// In a sharded deployment an ID may have moved away instead.
+// After a drop the book itself knows that an ID is unused, unless its conversion could not recall
+// it. In a sharded deployment an ID may have moved away instead.
 bool BookHistory::may_be_in_gap(const PaymentId& id) const {
   if (unbroken().after == 0) return false;
   if (unbroken().after > timeline_->contents().dropped_lsn) return true;
   const api::Core& core = timeline_->core();
   if (book::SlotTable(core.store).head().is_member()) return true;
   const auto known = book::look_up(core.store, core.tables, core.ids, id);
-  const Position forgotten{core.ids.age().peek_forgotten_horizon()};
-  return known || known.error().code != Code::payment_missing ||
-         commit::peek_word(core.store, core.tables.book(), book::kFormerHorizon).value != 0 ||
-         !timeline_->has({commit::kFirstLsn, forgotten.lsn()});
+  return known || known.error().code != Code::payment_missing || core.ids.may_lack_ids();
 }
 
 Result<std::optional<LogRecord>> BookHistory::find_last(
@@ -269,12 +266,13 @@ Result<api::FoundPayment> BookHistory::find_payment(const PaymentId& id,
     return api::FoundPayment{*api::find_use(**record, id), (*record)->guards};
   };
   auto last = search(false);
-  if (!last || !api::may_be_late_duplicate(last->payment)) return last;
+  // Before its conversion, the book may have refused an ID that it had paid and then forgotten.
+  if (!last || last->payment.executed || last->payment.refusal == Code::outcome_unknown ||
+      last->payment.position.value > core.ids.reuse_horizon())
+    return last;
   slot = api::find_payer_slot(core, last->payment);
-  const api::Lookup paid(search(true));
-  if (paid.has_failed()) return paid.error();
-  return paid.is_found() ? api::FoundPayment{paid->payment, paid->guards, {}, last->payment}
-                         : *last;
+  auto paid = search(true);
+  return paid || paid.error().code != Code::payment_missing ? paid : last;
 }
 
 }  // namespace casbook::history

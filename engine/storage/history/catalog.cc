@@ -31,11 +31,10 @@ journal::FileStamp read_directory_stamp(const std::string& path) {
 
 }  // namespace
 
-Listing::Listing(std::shared_ptr<const StoredRecords> stored, IndexFiles index,
-                 bool is_archive_active)
+Listing::Listing(std::shared_ptr<const StoredRecords> stored, IndexFiles index)
     : stored_(std::move(stored)),
       index_(std::move(index)),
-      contents_{stored_->dropped_lsn(), is_archive_active, stored_->retention().begins_ms} {
+      contents_{stored_->dropped_lsn(), stored_->retention().begins_ms} {
   for (const RunFile& run : index_.runs) {
     CASBOOK_ASSERT(contents_.index_runs.empty() ||
                    contents_.index_runs.back().records.last < run.records().first);
@@ -136,11 +135,10 @@ Result<void> Catalog::list_again(int64_t now_ns) {
   const auto stored = open_stored();
   if (!stored) return stored.error();
   cold_directory_ = (*stored)->cold() ? (*stored)->cold()->describe() : "";
-  Timeline records(core_, std::make_shared<Listing>(*stored, IndexFiles{}, false));
+  Timeline records(core_, std::make_shared<Listing>(*stored, IndexFiles{}));
   const bool has_archive = (*stored)->archive() != nullptr;
   listing_ = std::make_shared<Listing>(
-      *stored, has_archive ? open_index_files(directory_, records, proven_runs_) : IndexFiles{},
-      has_archive && is_archive_active(directory_));
+      *stored, has_archive ? open_index_files(directory_, records, proven_runs_) : IndexFiles{});
   const auto is_ahead = [&](const Extent& file) { return file.range.last > end_lsn; };
   const bool has_doubts = now_ns < changed_ns_ + kDoubtNs || listing_->index().has_undecided ||
                           !listing_->contents().unreadable.empty() ||

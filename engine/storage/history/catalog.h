@@ -18,7 +18,7 @@ namespace casbook::history {
 // The catalog at one moment.
 class Listing final : public Source {
  public:
-  Listing(std::shared_ptr<const StoredRecords> stored, IndexFiles index, bool is_archive_active);
+  Listing(std::shared_ptr<const StoredRecords> stored, IndexFiles index);
 
   const StoredRecords& stored() const { return *stored_; }
   const IndexFiles& index() const { return index_; }

@@ -12,7 +12,7 @@ namespace casbook::history {
 
 namespace {
 
-enum class CatalogCall : uint64_t { contents = 1, read, find, chunks, beginning };
+enum class CatalogCall : uint64_t { contents = 1, read, find, chunks };
 
 // Replies start small and grow, so that both a short read and a long scan are cheap.
 constexpr uint64_t kRecordsInFirstRead = 128;
@@ -80,18 +80,9 @@ class DaemonSource final : public Source {
   Result<void> open(std::chrono::milliseconds timeout) {
     const auto reply = call(CatalogCall::contents, {}, timeout);
     if (!reply) return reply.error();
-    uint64_t is_active = 0;
-    if (!decode_words(*reply, contents_.dropped_lsn, is_active, contents_.stored,
+    if (!decode_words(*reply, contents_.dropped_lsn, contents_.begins_ms, contents_.stored,
                       contents_.index_runs, contents_.unindexed_files, contents_.unreadable))
       return malformed_reply();
-    contents_.is_archive_active = is_active != 0;
-    if (contents_.dropped_lsn == 0) return {};
-    // A daemon of release 0.4 refuses this call.
-    const auto beginning = call(CatalogCall::beginning, {}, timeout);
-    if (!beginning && beginning.error().code != Code::bad_argument) return beginning.error();
-    if (Retention retention; beginning && decode_words(*beginning, retention) &&
-                             retention.dropped_lsn == contents_.dropped_lsn)
-      contents_.begins_ms = retention.begins_ms;
     return {};
   }
 
@@ -163,7 +154,7 @@ class DaemonSource final : public Source {
 };
 
 Words answer_contents(const Contents& contents) {
-  return encode_words(contents.dropped_lsn, uint64_t{contents.is_archive_active}, contents.stored,
+  return encode_words(contents.dropped_lsn, contents.begins_ms, contents.stored,
                       contents.index_runs, contents.unindexed_files, contents.unreadable);
 }
 
@@ -230,7 +221,6 @@ Result<Words> answer_catalog_call(Catalog& catalog, std::span<const uint64_t> ca
   if (kind == CatalogCall::read) return answer_read(**listing, call);
   if (kind == CatalogCall::find) return answer_find(**listing, call);
   if (kind == CatalogCall::chunks) return answer_chunks(**listing, call);
-  if (kind == CatalogCall::beginning) return encode_words((*listing)->stored().retention());
   return malformed_call();
 }
 

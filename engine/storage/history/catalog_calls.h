@@ -19,7 +19,7 @@ constexpr uint64_t kCatalogCallWordsMax = 1 << 17;
 // The daemon answers each call from a few files, which may be on a slow disk.
 constexpr std::chrono::seconds kCatalogCallTimeout{30};
 
-// Errors: any error of api::ask_history() or Catalog::list(); bad_argument from release 0.3.
+// Errors: any error of api::ask_history() or Catalog::list().
 Result<std::shared_ptr<const Source>> ask_daemon(const std::shared_ptr<api::Core>& core,
                                                  std::chrono::milliseconds timeout);
 

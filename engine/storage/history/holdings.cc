@@ -4,7 +4,6 @@
 #include <cstring>
 
 #include "base/assert.h"
-#include "history/archive.h"
 #include "journal/block_file.h"
 #include "journal/directory_storage.h"
 
@@ -79,8 +78,7 @@ RangeSet StoredRanges::list_sound() const {
 Result<StoredRanges> read_stored_ranges(const std::string& journal_directory, Position committed) {
   const auto stored = StoredRecords::open(journal_directory, committed);
   if (!stored) return stored.error();
-  StoredRanges stored_ranges{.is_archiving = is_archive_active(journal_directory),
-                             .committed_lsn = committed.lsn(),
+  StoredRanges stored_ranges{.committed_lsn = committed.lsn(),
                              .dropped_lsn = (*stored)->dropped_lsn(),
                              .begins_ms = (*stored)->retention().begins_ms};
   for (const Extent& extent : (*stored)->extents()) {
@@ -104,18 +102,16 @@ Result<void> write_absent_records(journal::Storage& journal, const RangeSet& abs
 }
 
 std::vector<uint64_t> encode_stored_ranges(const StoredRanges& stored_ranges) {
-  std::vector<uint64_t> words{stored_ranges.is_archiving, stored_ranges.committed_lsn,
-                              stored_ranges.dropped_lsn};
+  std::vector<uint64_t> words{stored_ranges.committed_lsn, stored_ranges.dropped_lsn,
+                              static_cast<uint64_t>(stored_ranges.begins_ms)};
   for (const RangeSet* ranges :
        {&stored_ranges.held, &stored_ranges.damaged, &stored_ranges.absent}) {
     words.push_back(ranges->size());
     for (const Range& range : *ranges) words.insert(words.end(), {range.first, range.last});
   }
-  if (stored_ranges.begins_ms != 0) words.push_back(static_cast<uint64_t>(stored_ranges.begins_ms));
   return words;
 }
 
-// A later release may append words.
 std::optional<StoredRanges> decode_stored_ranges(std::span<const std::byte> message) {
   bool is_whole = true;
   const auto take = [&] {
@@ -126,8 +122,9 @@ std::optional<StoredRanges> decode_stored_ranges(std::span<const std::byte> mess
     message = message.subspan(sizeof word);
     return word;
   };
-  StoredRanges stored_ranges{
-      .is_archiving = take() != 0, .committed_lsn = take(), .dropped_lsn = take()};
+  StoredRanges stored_ranges{.committed_lsn = take(),
+                             .dropped_lsn = take(),
+                             .begins_ms = std::max<int64_t>(static_cast<int64_t>(take()), 0)};
   for (RangeSet* ranges : {&stored_ranges.held, &stored_ranges.damaged, &stored_ranges.absent}) {
     for (uint64_t count = take(); count > 0 && is_whole; --count)
       ranges->push_back({take(), take()});
@@ -135,7 +132,6 @@ std::optional<StoredRanges> decode_stored_ranges(std::span<const std::byte> mess
   }
   if (Position{stored_ranges.committed_lsn | stored_ranges.dropped_lsn}.term() != 0)
     return std::nullopt;
-  stored_ranges.begins_ms = std::max<int64_t>(static_cast<int64_t>(take()), 0);
   return stored_ranges;
 }
 

@@ -14,7 +14,6 @@ RangeSet subtract_ranges(const RangeSet& from, const RangeSet& taken);
 std::string describe_ranges(const RangeSet& ranges);
 
 struct StoredRanges {
-  bool is_archiving = false;
   uint64_t committed_lsn = 0;
   uint64_t dropped_lsn = 0;
   RangeSet held{};        // in the archive or the journal, whose range has no end

@@ -24,7 +24,7 @@ PendingArchive::PendingArchive(const commit::Store& book, const std::string& jou
 void PendingArchive::begin() {
   CASBOOK_ASSERT(!writer_);
   if (!has_only_own_files_) drop();
-  if (!has_only_own_files_ || !is_archive_active(journal_directory_)) return;
+  if (!has_only_own_files_ || !has_archive(journal_directory_)) return;
   writer_.emplace(files_, book_.mapping().header(),
                   [this](Position last) { return log::Ancestry(book_).incarnation_of(last); });
 }

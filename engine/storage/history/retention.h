@@ -13,7 +13,7 @@ namespace casbook::history {
 
 struct Retention {
   uint64_t dropped_lsn = 0;  // The records up to here are given up on purpose.
-  // The history is complete from this time on. It is 0 if release 0.4 has made the drop.
+  // The history is complete from this time on. It is 0 if the drop has no date.
   int64_t begins_ms = 0;
 
   bool operator==(const Retention&) const = default;

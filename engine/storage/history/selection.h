@@ -69,5 +69,5 @@ BodyEnd read_body(std::span<const std::byte> body, Range lsns, Selection& wanted
 }  // namespace casbook::history
 
 namespace casbook {
-namespace past = history;  // The files of release 0.1 use this name.
+namespace past = history;
 }

@@ -14,7 +14,6 @@ struct DatedRecords {
 
 struct Contents {
   uint64_t dropped_lsn = 0;
-  bool is_archive_active = false;
   int64_t begins_ms = 0;  // as in Retention
   // Each list is in order.
   std::vector<Range> stored{};  // includes records that cannot be read

@@ -16,7 +16,7 @@ struct alignas(kBlockBytes) BlockCopy {
   uint64_t checksum = 0;
 
   uint64_t compute_checksum() const { return base::hash_bytes(content, sizeof content, kCopies); }
-  bool is_of_earlier_release() const { return checksum == 0 && content[0] != std::byte{0}; }
+  bool is_single_copy() const { return checksum == 0 && content[0] != std::byte{0}; }
 };
 static_assert(sizeof(BlockCopy) == kBlockBytes);
 
@@ -24,7 +24,7 @@ static_assert(sizeof(BlockCopy) == kBlockBytes);
 Result<bool> read_copy(const File& file, uint64_t number, BlockCopy& copy) {
   const auto read = file.read(number * kBlockBytes, std::as_writable_bytes(std::span(&copy, 1)));
   if (!read) return read.error();
-  return copy.checksum == copy.compute_checksum() || (number == 0 && copy.is_of_earlier_release());
+  return copy.checksum == copy.compute_checksum() || (number == 0 && copy.is_single_copy());
 }
 
 // Returns the number of an intact copy, or nothing if both were read and are damaged.
@@ -122,7 +122,7 @@ Result<bool> mend_block_file(Storage& storage, const std::string& name) {
   if (is_first_intact) {
     BlockCopy second;
     const auto is_intact = read_copy(**file, 1, second);
-    if ((is_intact && *is_intact) || copy.is_of_earlier_release()) return false;
+    if ((is_intact && *is_intact) || copy.is_single_copy()) return false;
   }
   const auto intact = std::as_bytes(std::span(&copy, 1));
   if (auto written = (*file)->write(is_first_intact ? kBlockBytes : 0, intact); !written)

@@ -5,7 +5,7 @@
 // temporary one.
 //
 // The file has the block twice, and each copy ends with a checksum of its own, so a reader can
-// choose an intact one. Releases 0.1 and 0.2 wrote one copy without that checksum.
+// choose an intact one. An older file has one copy without that checksum.
 #pragma once
 
 #include <cstring>

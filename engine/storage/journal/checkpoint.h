@@ -19,8 +19,7 @@ namespace casbook::journal {
 
 constexpr uint64_t kCheckpointMagic = 0x50434b4f4f4243;  // "CBOOKCP"
 constexpr uint32_t kCheckpointFormat = 1;
-// Returns the format for a book of that shape. Release 0.1 gives a copied checkpoint its own shape
-// without looking at the sender's, so it must not read one of a group that was resized.
+// Returns the format for a book of that shape. The checkpoint of a resized cluster has format 2.
 inline uint32_t checkpoint_format_for(const BookShape& shape) {
   return shape.is_resized() ? kCheckpointFormat + 1 : kCheckpointFormat;
 }

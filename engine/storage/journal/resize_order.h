@@ -2,7 +2,7 @@
 // layout, and later ones to the new (node/PROTOCOL.md, section 22).
 //
 // It is alone in its entry, and is never stored in an arena. Its only change names an impossible
-// cell, so that a release that does not know it cannot apply it. FORMAT.md has the encoding.
+// cell, so that no replay can apply it by mistake. FORMAT.md has the encoding.
 #pragma once
 
 #include <optional>
@@ -22,8 +22,8 @@ struct ResizeOrder {
   uint64_t sessions, records;  // with 0, each host keeps its own value
   int64_t date_ms;             // for book::copy_book()
   uint64_t former_horizon;     // 0 unless there is a former window
-  uint64_t layout_digest;  // digest_cell_layout() of the result
-  uint64_t holds;          // with 0, it is derived from `payments`
+  uint64_t layout_digest;      // digest_cell_layout() of the result
+  uint64_t holds;              // with 0, it is derived from `payments`
 };
 static_assert(sizeof(ResizeOrder) == 88 && std::has_unique_object_representations_v<ResizeOrder>);
 

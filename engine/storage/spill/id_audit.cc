@@ -68,7 +68,8 @@ class IdAuditor {
       if (auto read = compare(history::intersect(extent, {1, timeline_.end().lsn()})); !read)
         return read.error();
     for (const auto& [position, problem] : problems_)
-      if (std::max(position, problem.second_position) > reuse_horizon_) audit_.problems.push_back(describe(problem));
+      if (std::max(position, problem.second_position) > reuse_horizon_)
+        audit_.problems.push_back(describe(problem));
     return audit_;
   }
 

@@ -35,8 +35,7 @@ std::vector<history::MergeCandidate> list_merge_candidates(std::span<const RunHe
   std::vector<history::MergeCandidate> candidates(runs.size());
   for (size_t i = 0; i < runs.size(); ++i) {
     candidates[i] = {.size = std::max(runs[i].entries, kMergeCostMin),
-                     .is_apart = i == 0 || 
-                                 !may_merge(runs[i - 1], runs[i], oldest_state)};
+                     .is_apart = i == 0 || !may_merge(runs[i - 1], runs[i], oldest_state)};
     if (base::mutated(base::Mutant::uneven_runs_unmerged)) candidates[i].size = runs[i].entries;
   }
   return candidates;
@@ -92,8 +91,7 @@ Result<RunHeader> merge_id_runs(std::span<const book::RunReader> inputs, const M
     forgotten_ms = std::max(forgotten_ms, run.header().forgotten_ms);
   }
   const uint64_t incarnation = target.incarnation.value_or(inputs.back().header().incarnation);
-  IdRunWriter writer(target.storage, target.purpose,
-                     {range, hash_seed, incarnation, target.salt});
+  IdRunWriter writer(target.storage, target.purpose, {range, hash_seed, incarnation, target.salt});
   for (uint64_t count = 0; !open.empty(); ++count) {
     if (count % kMergedBetweenChecks == 0 && must_stop()) return Code::wait_cancelled;
     const auto least = std::ranges::min_element(open, {}, &IdMergeInput::hash);

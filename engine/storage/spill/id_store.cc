@@ -339,7 +339,8 @@ std::vector<RunHeader> IdStore::choose_inputs(uint64_t after) {
 // Work on the largest runs can take hours, in which new runs would fill the filter and the catalog.
 // Returns a `must_stop` for work on `busy` that prevents both. Each nested merge is much smaller
 // than the work around it, which bounds the depth. The next compact() reports a failure.
-IdStore::MustStop IdStore::compact_meanwhile(std::span<const RunHeader> busy, const MustStop& must_stop, uint32_t depth) {
+IdStore::MustStop IdStore::compact_meanwhile(std::span<const RunHeader> busy,
+                                             const MustStop& must_stop, uint32_t depth) {
   CASBOOK_ASSERT(!busy.empty());
   return [=, this, may_grow = true, may_nest = true]() mutable {
     removed_.close_due(base::monotonic_ns());
@@ -352,7 +353,8 @@ IdStore::MustStop IdStore::compact_meanwhile(std::span<const RunHeader> busy, co
   };
 }
 
-Result<void> IdStore::merge(std::span<const RunHeader> runs, const MustStop& must_stop, uint32_t depth) {
+Result<void> IdStore::merge(std::span<const RunHeader> runs, const MustStop& must_stop,
+                            uint32_t depth) {
   uint64_t bytes = 0;
   for (const RunHeader& run : runs) bytes += run.file_bytes();
   if (!history::expect_room_to_merge(directory(), bytes)) {

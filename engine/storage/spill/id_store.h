@@ -87,8 +87,10 @@ class IdStore {
   bool needs_new_filter();
   Result<void> replace_filter(const MustStop& must_stop);
   std::vector<book::RunHeader> choose_inputs(uint64_t after);
-  MustStop compact_meanwhile(std::span<const book::RunHeader> busy, const MustStop& must_stop, uint32_t depth);
-  Result<void> merge(std::span<const book::RunHeader> runs, const MustStop& must_stop, uint32_t depth);
+  MustStop compact_meanwhile(std::span<const book::RunHeader> busy, const MustStop& must_stop,
+                             uint32_t depth);
+  Result<void> merge(std::span<const book::RunHeader> runs, const MustStop& must_stop,
+                     uint32_t depth);
 
   // These need `changing_`.
   Result<void> publish_locked(const MustStop& must_stop);

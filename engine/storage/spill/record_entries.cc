@@ -121,7 +121,8 @@ void RecordEntries::take_ids(const commit::CellImage& bucket) {
     const book::SpillWords words = migration::respell(book::SpillEntry(stored.data()));
     // The record may have the ID in two spellings.
     const auto is_same = [&](const book::SpillWords& other) {
-      return migration::is_same_entry(book::SpillEntry(other.data()), book::SpillEntry(words.data()));
+      return migration::is_same_entry(book::SpillEntry(other.data()),
+                                      book::SpillEntry(words.data()));
     };
     if (std::ranges::none_of(entries_, is_same)) entries_.push_back(words);
   }
@@ -161,7 +162,7 @@ void RecordEntries::take_hold_step(const PaymentInfo& step, bool is_spent) {
   open_holds_.erase(open);
 }
 
-// Release 0.2 wrote the key of refunded sums only with a payment's first refund.
+// An older record has the key of refunded sums only if it is a payment's first refund.
 Result<void> RecordEntries::complete_sums(HoldCell& cell) {
   if (cell.last_change() == 0) return {};
   if (payments_.empty() || payments_.front().kind != PaymentKind::refund ||

@@ -114,7 +114,7 @@ TEST(ArchiveFile, PassesOnScatteredRecordsWithOrWithoutItsTableOfSections) {
   std::vector<std::byte> bytes = disk.content(file.name());
   std::fill(bytes.begin() + sizeof file, bytes.begin() + journal::kBlockBytes, std::byte{});
   disk.put(file.name(), bytes);
-  EXPECT_EQ(read_scattered(), expected) << "as release 0.2 wrote it";
+  EXPECT_EQ(read_scattered(), expected) << "in an older format";
 }
 
 TEST(ArchiveFile, IsCompressedUnlessNewRecordsArriveAtAHighRate) {

@@ -1,4 +1,4 @@
-// Tests payment IDs on disk: the answers that payers get, and merged, expired and damaged runs.
+// Tests payment IDs on disk: the answers that payers get, and merged and damaged runs.
 #include <filesystem>
 #include <fstream>
 
@@ -47,8 +47,8 @@ class Spilled : public SpilledBook {
   bool is_replayed(const std::string& id) {
     return must(session.pay(sale(payment_id(id)))).replayed;
   }
-  void compact(const spill::Expiry& expiry = {}) {
-    while (must(ids.compact(expiry, never))) continue;
+  void compact() {
+    while (must(ids.compact(never))) continue;
   }
   std::string first_run() const { return ids.directory() + "/" + ids.state().sound.front().name(); }
 };
@@ -107,9 +107,8 @@ TEST(SpilledIds, ThatAreSequentialOrDatedTakeNoRoomInTheFilter) {
   EXPECT_FALSE(b.is_replayed("701"));
 }
 
-TEST(SpilledIds, ThatOnlyLookLikeAUuidOfTheFutureAreTakenIfTheWindowIsForever) {
+TEST(SpilledIds, ThatOnlyLookLikeAUuidOfTheFutureAreTaken) {
   constexpr int64_t kFarMs = 0xc4ca4238a0b9;
-  EXPECT_EQ(Spilled(std::chrono::hours(1)).pay(uuid7(kFarMs, 0)), Code::payment_from_future);
   Spilled b;
   const std::array list{b.sale(payment_id(uuid7(kFarMs, 0))), b.sale(payment_id("other"))};
   must(b.session.pay_linked(list));
@@ -126,39 +125,23 @@ TEST(SpilledIds, ThatOnlyLookLikeAUuidOfTheFutureAreTakenIfTheWindowIsForever) {
   EXPECT_LE(gone_ms, base::wall_clock_ms() + kFutureToleranceMs);
 }
 
-TEST(SpilledIds, LeaveWithTheWindowButADatedOneIsNeverPaidAgain) {
-  Spilled b(std::chrono::hours(1));
-  const std::string dated = uuid7(base::wall_clock_ms(), 1);
-  ASSERT_EQ(b.pay(dated), kDone);
+TEST(SpilledIds, AreRememberedAfterYearsAndMerges) {
+  Spilled b;
+  const int64_t begun_ms = base::wall_clock_ms();
+  ASSERT_EQ(b.pay(uuid7(begun_ms, 1)), kDone);
   ASSERT_EQ(b.pay("plain"), kDone);
   const PaymentInfo original = must(b.book.lookup(payment_id("plain")));
   must(b.session.refund({.of = original.id, .amount = 3}, Payment(payment_id("back"))));
   b.push_out();
-  const uint64_t horizon = b.ids.state().reach;
-  const uint64_t expired = b.ids.state().published.ids;
-  step_time(2 * 3'600'000);
+  step_time(int64_t{1000} * 86'400'000);
   b.push_out();
+  const uint64_t count = b.ids.state().published.ids;
+  b.compact();
+  EXPECT_EQ(b.ids.state().published.ids, count);
+  EXPECT_TRUE(b.is_replayed(uuid7(begun_ms, 1)));
   EXPECT_TRUE(b.is_replayed("plain"));
-  const uint64_t before = b.ids.state().published.ids;
-  b.compact({horizon, base::wall_clock_ms(), 3'600'000});
-  EXPECT_EQ(b.ids.state().published.ids, before - expired);
-  EXPECT_EQ(b.pay(dated), Code::payment_too_old);
-  EXPECT_FALSE(b.is_replayed("plain"));
-  EXPECT_FALSE(b.is_replayed(uuid7(base::wall_clock_ms() - 60'000, 2)));
+  EXPECT_FALSE(b.is_replayed(uuid7(begun_ms, 2)));
   EXPECT_EQ(must(b.book.refunded(original))[0], 3);
-}
-
-TEST(SpilledIds, ThatExpiredBeforeTheFirstSpillStayTooOld) {
-  Spilled b(std::chrono::hours(1));
-  const std::string dated = uuid7(base::wall_clock_ms(), 1);
-  ASSERT_EQ(b.pay(dated), kDone);
-  for (uint64_t i = 0; b.book.lookup(payment_id(dated)); ++i) {
-    step_time(120'000);
-    ASSERT_EQ(b.pay("e" + std::to_string(i)), kDone);
-  }
-  ASSERT_EQ(b.pay(dated), Code::payment_too_old);
-  b.push_out();
-  EXPECT_EQ(b.pay(dated), Code::payment_too_old);
 }
 
 TEST(SpilledHolds, AndRefundsMakeRoomAndAreRemembered) {
@@ -291,7 +274,7 @@ TEST(IdRuns, ThatArriveDuringALongMergeDoNotWaitForIt) {
   Spilled b;
   for (int i = 0; i < 8; ++i) add_run(b, 10'000);
   int arrived = 0;
-  EXPECT_TRUE(must(b.ids.compact({}, [&] {
+  EXPECT_TRUE(must(b.ids.compact([&] {
     for (; arrived < 8; ++arrived) add_run(b, 100);
     return false;
   })));
@@ -350,6 +333,25 @@ TEST(IdRuns, AreCopiedOnlyAsFarAsTheyAreSound) {
             Ranges{b.ids.state().sound[3]});
 }
 
+TEST(IdRuns, FromBeforeTheConversionAreNotRestoredInPlaceOfItsOwn) {
+  Spilled b;
+  b.push_out();
+  const uint64_t reach = b.ids.state().reach;
+  backup::RestoreSource source;
+  source.storage = must(journal::DirectoryStorage::observe(b.directory.path()));
+  source.starts.push_back({.name = "", .part = &source});
+  journal::CheckpointHeader& newest = source.starts.front().header;
+  newest.shape.header.geometry.former_window_ms = 3'600'000;
+  const ScratchDirectory to;
+  const auto restore_up_to = [&](uint64_t conversion) {
+    newest.position = conversion;
+    must(backup::restore_later_runs(source, conversion, to.path()));
+    return must(spill::list_runs(book::id_runs_path(to.path())));
+  };
+  EXPECT_EQ(spill::find_gaps(restore_up_to(reach), reach), Ranges{});
+  EXPECT_EQ(restore_up_to(reach + 1), Ranges{});
+}
+
 TEST(IdRuns, AreNotRebuiltFromARecordWhoseCellsLackWhatItsPaymentNeeds) {
   Spilled b;
   ASSERT_EQ(b.pay("sale"), kDone);
@@ -381,7 +383,7 @@ TEST(IdRuns, AChainPrefersTheWidestRunsAndReportsGaps) {
   EXPECT_FALSE(spill::is_covered({25, 45}, files));
 }
 
-TEST(IdAudit, FindsAnIdThatTheBookHasForgottenWithinItsWindow) {
+TEST(IdAudit, FindsAnIdThatTheBookHasForgotten) {
   SmallBook b;
   const auto core = BookAccess::core_of(b.book);
   const auto audit = [&] { return must(spill::audit_ids(b.book)).problems; };
@@ -396,11 +398,6 @@ TEST(IdAudit, FindsAnIdThatTheBookHasForgottenWithinItsWindow) {
             std::vector{start + "at position " + first + ", but the book has forgotten it"});
   const std::string second = std::to_string(must(b.session.pay(sale)).position.value);
   EXPECT_EQ(audit(), std::vector{start + "twice, at positions " + first + " and " + second});
-  for (const char* id : {"later", "much-later"}) {
-    step_time(2 * b.book.status().window.count());
-    must(b.session.pay(Payment(payment_id(id)).debit(b.world, 1).credit(b.open(id), 1)));
-  }
-  EXPECT_TRUE(audit().empty());
 }
 
 // Memory that fails while a run is written leaves wrong entries under a valid checksum.
@@ -422,7 +419,7 @@ TEST(IdRuns, WithMalformedEntriesAreDamageAndNotADefect) {
     must(reversed.add(book::SpillEntry(words->data()), 0));
   must(reversed.finish({}, -1));
   const auto input = must(book::RunReader::open(directory.path(), range));
-  EXPECT_EQ(code_of(spill::merge_id_runs({&input, 1}, {storage, "merge", 1}, {}, b.never)),
+  EXPECT_EQ(code_of(spill::merge_id_runs({&input, 1}, {storage, "merge", 1}, b.never)),
             Code::damaged);
 
   entries[0][0] &= ~book::SpillEntry::kFilteredBit;

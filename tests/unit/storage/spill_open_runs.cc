@@ -67,7 +67,7 @@ TEST(OpenRuns, ShowTheNewestSumOfRefundsAcrossSpillsAndMerges) {
                                          Payment(payment_id("back" + std::to_string(n))));
     EXPECT_EQ(code_of(refund), n < 3 ? kDone : Code::refund_exceeded);
     b.push_out();
-    while (must(b.ids.compact({}, KeptBook::never))) continue;
+    while (must(b.ids.compact(KeptBook::never))) continue;
   }
 }
 

@@ -35,9 +35,6 @@ struct AuditReport {
   uint64_t records = 0;         // of the ring, whose chain was followed
   Position position;            // as of which everything holds
   std::vector<std::string> problems;
-  // No problems, but good to know, at most 100: accounts that an earlier release opened under two
-  // forms of one id. They stay two, each found by the text that it was opened with.
-  std::vector<std::string> notes;
   uint64_t holds = 0;  // open ones, whose sums were compared with what accounts have held
 };
 

@@ -28,17 +28,13 @@ namespace casbook {
 
 class Session;
 
-// As a window: payment IDs never expire. A served book keeps the older ones on disk.
-constexpr std::chrono::milliseconds kWindowForever = std::chrono::days(73'200);
-
 // Everything is allocated at creation; casbook resize changes the limits later.
 struct CreateOptions {
   std::string directory = "/dev/shm";
   uint64_t accounts = 1024;
-  // Payment ids held within the window: numbers, UUIDs, ULIDs, and texts of up to 16 bytes. A
-  // longer text counts as five. Unless payments_per_day says it.
+  // Payment IDs in memory: numbers, UUIDs, ULIDs, and texts of up to 16 bytes. A longer text counts
+  // as five. A daemon moves older IDs to disk. Without one, a full book refuses new IDs.
   uint64_t payments = 100'000;
-  std::chrono::milliseconds window = std::chrono::hours(24);  // 1 s to 100 years, or kWindowForever
   uint64_t leases = 256;               // held at one time
   uint64_t ledgers = 64;
   uint32_t sessions = 64;              // at one time, over all processes; up to 1024
@@ -46,11 +42,8 @@ struct CreateOptions {
   std::optional<uid_t> owner{};
   std::optional<gid_t> group{};
   mode_t mode = 0600;                  // every writer is trusted with the money
-  // In place of `payments`: so many a day are taken, whatever their ids. Of a book that is always
-  // as full as that, fewer than one payment in a million is refused. Nearly 1 KB each.
-  std::optional<uint64_t> payments_per_day{};
-  // Holds that are open or ended within the window, and refunded payments: 320 bytes each, rounded
-  // up to thousands. 0: one for 40 payments.
+  // Holds and refunded payments in memory: 320 bytes each, rounded up to thousands. A daemon moves
+  // ended holds and refunded sums to disk. 0: one for 40 payments.
   uint64_t holds = 0;
 };
 
@@ -66,15 +59,11 @@ struct BookStatus {
   uint64_t bytes = 0;
   uint64_t accounts = 0, accounts_max = 0, ledgers = 0, ledgers_max = 0;
   uint64_t payment_entries = 0, payment_entries_max = 0;
-  uint64_t payments_max = 0;           // within the window, with ids of up to 16 bytes
+  uint64_t payments_max = 0;           // in memory, with ids of up to 16 bytes
   uint64_t payments_max_long_ids = 0;  // with longer ones
-  std::chrono::milliseconds window{};
-  double payments_per_second_sustained = 0;  // payments_max / window
-  // Of what the window takes, by sample, right within some percent; from 1 on payments may be
-  // refused.
+  // The share of payments_max that is taken by IDs which are not on disk. It is sampled, and right
+  // within some percent. From 1 on, payments may be refused.
   double payments_fill = 0;
-  // When it is 1 if payments go on as fast as the last did; nothing: it never is at that rate.
-  std::optional<std::chrono::milliseconds> payments_full_in{};
   uint64_t leases_max = 0, leases_held = 0;
   uint32_t sessions_max = 0;
   uint64_t records_held = 0, records_max = 0;
@@ -91,8 +80,7 @@ struct BookStatus {
   JournalStatus journal{};
   ClusterStatus cluster{};
   // How far the wall clock of this host is ahead of the date that the book expects, by the time
-  // that has passed in it. Nothing is evicted by that clock; more than two minutes should be looked
-  // at.
+  // that has passed in it. More than two minutes should be looked at.
   std::chrono::milliseconds clock_ahead{};
   uint64_t holds_open = 0, holds_used = 0, holds_max = 0;  // used: as CreateOptions::holds counts
   uint64_t leases_expired = 0;  // or of a dead owner, and not reused yet; not among leases_held
@@ -118,9 +106,8 @@ struct BookActivity {
   uint64_t records_held = 0, records_max = 0;
   std::vector<FollowerStatus> followers;
   ClusterStatus cluster{};
-  std::chrono::milliseconds clock_ahead{};                      // as in BookStatus
-  double payments_per_second_sustained = 0, payments_fill = 0;  // as in BookStatus
-  std::optional<std::chrono::milliseconds> payments_full_in{};
+  std::chrono::milliseconds clock_ahead{};         // as in BookStatus
+  double payments_fill = 0;                        // as in BookStatus
   uint64_t leases_expired = 0, lease_waiters = 0;  // as in BookStatus
   std::chrono::nanoseconds lease_wait_longest{};
 };
@@ -189,7 +176,7 @@ class CASBOOK_EXPORT Book {
   // is then a `from` at which the ring begins.
   Result<std::vector<HistoryLine>> history(Account account, Position from = {},
                                            uint32_t count_max = 1000) const;
-  // What became of a payment id. payment_missing: not in the window.
+  // What became of a payment id. Errors: payment_missing.
   Result<PaymentInfo> lookup(const PaymentId& id) const;
   // These two ask this host's daemon, which reads the journal and the archive. Errors: not_served,
   // wait_timeout, past_missing if this host lacks a record that is needed.
@@ -201,7 +188,7 @@ class CASBOOK_EXPORT Book {
   Result<PaymentInfo> find_payment(
       const PaymentId& id, Position at = {},
       std::chrono::milliseconds timeout = std::chrono::seconds(5)) const;
-  // A hold that is open, or ended within the window. Errors: hold_missing.
+  // A hold that is open or has ended. Errors: hold_missing.
   Result<HoldInfo> hold(const PaymentId& id) const;
   // The open holds of an account, or of all, oldest first; each as of its own moment.
   Result<std::vector<HoldInfo>> holds(std::optional<Account> account = {}) const;
@@ -240,7 +227,7 @@ class CASBOOK_EXPORT Book {
   // Returns what became of a grant. Errors: bad_argument; not_leader if no leader answers.
   Result<LeaseStatus> lease_status(std::string_view name, Position token) const;
 
-  // Returns all settings; a book of format 7 has none. Errors: damaged.
+  // Returns all settings. Errors: damaged.
   Result<Settings> settings() const;
   // Returns the position of the last change to the settings. The call is cheap. Cache the result of
   // settings(), and reload it when this value changes.

@@ -76,7 +76,7 @@ typedef struct {
 } casbook_error;
 typedef struct {  // A field that is 0 gets its default from casbook::CreateOptions.
   uint32_t size, mode;
-  uint64_t accounts, payments, window_ms, leases, ledgers, sessions, records, holds;
+  uint64_t accounts, payments, leases, ledgers, sessions, records, holds;
 } casbook_limits;
 typedef struct {
   uint32_t size, flags, code, frozen;  // frozen: 1 debits, 2 credits, 3 both
@@ -217,9 +217,9 @@ int casbook_describe_account(casbook_book*, casbook_account, casbook_account_inf
 // payments that are not durable yet. Errors: account_missing, slot_moved.
 int casbook_balances(casbook_book*, const casbook_account*, uint32_t count, casbook_funds*);
 // Gets the payment or the recorded refusal that has this ID, so check `refusal` after a success.
-// Errors: payment_missing if the ID is not in the book's window.
+// Errors: payment_missing if the book does not have the ID.
 int casbook_lookup(casbook_book*, const char* id, casbook_payment_info*);
-// Gets a hold that is open, or that ended within the book's window. Errors: hold_missing.
+// Gets a hold that is open or has ended. Errors: hold_missing.
 int casbook_lookup_hold(casbook_book*, const char* id, casbook_hold_info*);
 // Lists the accounts that this book serves. Fills up to `capacity` elements, and sets `total` to
 // the number found. The array may be NULL if `capacity` is 0. Errors: overrun (try again).
@@ -294,7 +294,7 @@ int casbook_close_account(casbook_session*, casbook_account);
 int casbook_reopen_account(casbook_session*, casbook_account);
 
 // Executes a payment atomically. It has 2 to 8 postings that balance in each ledger, and up to 4
-// guards. Within the book's window, a retry gets the first receipt or recorded refusal with
+// guards. A retry gets the first receipt or recorded refusal with
 // `replayed` set, and different content under the same ID fails with payment_conflict.
 // Session::pay() lists the refusals. The functions below that take a payment can return them too,
 // and treat its ID, guards, level and timeout in the same way.

@@ -5,7 +5,7 @@
 //   auto paid = session->pay(casbook::Payment(id).debit(payer, 250).credit(payee, 250));
 //
 // The guarantee: a payment answered with a receipt moved its money once and whole; no crash, kill
-// or pause of an attached process undoes that or blocks the others, and within the window its id
+// or pause of an attached process undoes that or blocks the others, and its id always
 // gets the first answer. A payment acknowledged at level `memory` is lost if the host fails, and in
 // a cluster can be lost if the leader's daemon ends. One acknowledged at `durable` is not. That
 // level needs a daemon (casbook serve), and is the default of a book that has one.

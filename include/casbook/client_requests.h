@@ -150,7 +150,7 @@ struct ReadHold {
   std::string payer{};
 };
 
-// Finds a payment or a recorded refusal of any age. A sharded deployment searches only its window.
+// Finds a payment or a recorded refusal of any age.
 struct FindPayment {
   using Answer = PaymentView;
   std::string id;

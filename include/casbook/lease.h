@@ -119,7 +119,7 @@ struct LeaseInfo {
   std::chrono::nanoseconds remaining{};  // negative: expired, not taken yet
   Position position{};      // of the last commit to it
   std::string value{};
-  int64_t since_ms = 0;  // date of the grant; 0: granted in format 7
+  int64_t since_ms = 0;  // date of the grant; 0 if the book does not have it
   int64_t until_ms = 0;  // date of its end, unless it is renewed; 0: it has none
   bool shared = false, revoking = false;
   uint32_t permits = 1;

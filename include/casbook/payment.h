@@ -53,7 +53,7 @@ class Payment {
     return *this;
   }
   // Records who makes the payment, in up to 64 visible ASCII characters. It is not content, so a
-  // retry by another user gets the first answer. A book that release 0.2 may still read omits it.
+  // retry by another user gets the first answer.
   Payment& user(std::string_view name) {
     user_size_ = static_cast<uint16_t>(name.copy(user_, sizeof user_));
     return *this;
@@ -141,7 +141,7 @@ struct Counterparty {
   uint32_t group = 0;  // that served it then; 0 if the payment has no counterparty
 };
 
-// What the book knows of a payment id inside the window.
+// What the book knows of a payment id.
 struct PaymentInfo {
   PaymentId id;
   bool executed = false;

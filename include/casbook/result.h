@@ -57,8 +57,8 @@ namespace casbook {
                "the payment would take the account above its maximum balance")                     \
   CASBOOK_CODE(linked_refused, 82, true, "a payment that is linked with this one was refused")     \
   CASBOOK_CODE(payment_window_full, 100, false,                                                    \
-               "the book cannot store another payment ID. Retry when older IDs have expired, or "  \
-               "enlarge the book with casbook resize")                                             \
+               "the book's table of payment IDs is full. Serve the book with a daemon, which "     \
+               "moves older IDs to disk, or enlarge it with casbook resize --payments")            \
   CASBOOK_CODE(backpressure, 101, false,                                                           \
                "the request cannot be accepted yet. Usually the daemon or another log "            \
                "subscriber is too far behind, which casbook status shows")                         \
@@ -77,7 +77,7 @@ namespace casbook {
   CASBOOK_CODE(setting_missing, 137, false, "the setting does not exist")                          \
   CASBOOK_CODE(settings_changed, 138, false, "the settings have changed since they were read")     \
   CASBOOK_CODE(quota_exceeded, 139, false, "the gateway's user has reached one of its quotas")     \
-  CASBOOK_CODE(payment_missing, 140, false, "the book has no payment with this ID in its window")  \
+  CASBOOK_CODE(payment_missing, 140, false, "the book has no payment with this ID")                \
   CASBOOK_CODE(account_changed, 141, false,                                                        \
                "another change of the account came in between, and this one is not in force")      \
   CASBOOK_CODE(overrun, 150, false, "a required record is no longer in the record ring")           \

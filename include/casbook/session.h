@@ -129,7 +129,7 @@ class CASBOOK_EXPORT Session {
   void prefetch(const Payment& payment) const;
 
   // The next six take a payment id, guards and limits as pay() does, with its errors and its
-  // answers to a retry. A book of format 7 answers format_older, as to references and freezing.
+  // answers to a retry.
 
   // Executes a list of payments, up to 64 postings in all, as a whole or not at all, at one
   // position. Each is judged after those before it. Error::payment names the one that is refused;
@@ -148,8 +148,7 @@ class CASBOOK_EXPORT Session {
   // A payment that has left the ring is fetched as by Book::find_payment(), unless the timeout is
   // 0.
   Result<Receipt> refund(const Refund& refund, const Payment& payment, Until until = {});
-  // Executes any request, with the errors that <casbook/payment_request.h> lists for it. What
-  // release 0.2 did not have fails with format_older in a book that it may still read.
+  // Executes any request, with the errors that <casbook/payment_request.h> lists for it.
   // The replay of a balancing payment fetches its amount as refund() fetches a payment.
   Result<Receipt> submit(const PaymentRequest& request, Until until = {});
   // As pay_linked(), for requests of any kind. A request cannot relate to another one of its list.
@@ -167,12 +166,11 @@ class CASBOOK_EXPORT Session {
 
   // Changes up to 16 settings by one commit, and returns their position; commits nothing where they
   // are so already. Errors: bad_argument; settings_changed: Settings::position is not `expected`;
-  // book_full; format_older.
+  // book_full.
   Result<Position> configure(std::span<const SettingChange> changes, Until until = {},
                              std::optional<Position> expected = {});
 
   // A grant that does not reach the session's level is released, and the call fails.
-  // A book of format 7 answers format_older to values, permits, kNoEnd, revocation and steps.
 
   // One try. Errors: bad_argument; lease_held (also when it is free and a waiter is about to take
   // it); lease_deadlock (this owner_id holds a share and asks for all of it, or the reverse);

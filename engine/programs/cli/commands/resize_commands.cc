@@ -58,15 +58,26 @@ void print_book(const std::string& book, uint32_t former_format, const Common& c
 struct ResizeArguments {
   std::string book;
   daemon::NewLimits limits;
+  std::string config;
   std::vector<std::string> renames;
 };
 
 // A configuration knows the journal also after a reboot.
-ExitCode upgrade(const ResizeArguments& arguments, const Common& common) {
-  const auto file = find_named_config(arguments.book);
-  if (!file) return refuse(common, file.error());
-  auto config = *file ? daemon::read_config(**file) : daemon::Config{.book = arguments.book};
+ExitCode upgrade(const ResizeArguments& arguments, const Common& given) {
+  Common common = given;
+  Result<daemon::Config> config = daemon::Config{.book = arguments.book};
+  if (!arguments.config.empty())
+    config = daemon::read_config(arguments.config);
+  else if (const auto file = find_named_config(arguments.book); !file)
+    config = file.error();
+  else if (*file)
+    config = daemon::read_config(**file);
   if (!config) return refuse(common, config.error());
+  if (config->book != arguments.book)
+    return refuse_usage(common, "--config: expected the configuration of " + arguments.book +
+                                    ", not of " + config->book);
+  if (!arguments.config.empty() && common.directory == Common{}.directory)
+    common.directory = config->create.directory;
   config->create.directory = common.directory;
   const auto former_format = daemon::upgrade(*config, arguments.renames);
   if (!former_format) return refuse(common, former_format.error());
@@ -114,8 +125,13 @@ void add_resize_commands(Menu& menu) {
   add_whole_number(command, "--records", limits.records,
                    "Minimum number of recent records to keep in memory");
   add_whole_number(command, "--ledgers", limits.ledgers, "Maximum number of ledgers");
-  add_with_book(menu, menu.root(), kUpgradeText, arguments, upgrade)
-      .add_option("--rename", arguments->renames, "Give the account OLD the ID NEW first")
+  CLI::App& upgrading = add_with_book(menu, menu.root(), kUpgradeText, arguments, upgrade);
+  upgrading
+      .add_option("--config", arguments->config,
+                  "Configuration file of the book (default: BOOK.toml, here or in /etc/casbook)")
+      ->type_name("FILE");
+  upgrading
+      .add_option("--rename", arguments->renames, "Give the account OLD the ID NEW first (may be repeated)")
       ->type_name("OLD=NEW")
       ->allow_extra_args(false);
 }

@@ -183,8 +183,8 @@ class CASBOOK_EXPORT Book {
   //
   // Returns one page of the account's durable payments. Errors also: bad_argument.
   Result<StatementPage> statement(Account account, const StatementOptions& options = {}) const;
-  // Returns the payment at a position. Without one it returns the last use of the ID, however old,
-  // but prefers an executed payment to a later refusal. Errors also: payment_missing.
+  // Returns the payment at a position. Without one it returns the ID's payment or refusal, however
+  // old. Errors also: payment_missing.
   Result<PaymentInfo> find_payment(
       const PaymentId& id, Position at = {},
       std::chrono::milliseconds timeout = std::chrono::seconds(5)) const;

@@ -16,7 +16,6 @@ using test::LedgerRun;
 CreateOptions options_for(uint64_t requests) {
   return {.accounts = 64,
           .payments = 3 * requests,
-          .window = kWindowForever,
           .leases = 16,
           .sessions = 8,
           .records = 256,

@@ -32,8 +32,6 @@ class IdRunModel {
   void add(uint64_t entries) {
     runs_.push_back({.incarnation = incarnation_,
                      .entries = entries,
-                     .expirable = entries,
-                     .newest_ms = 1'800'000'000'000,
                      .summary = {.range = {end_, end_ + 1}}});
     ++end_;
   }
@@ -44,11 +42,10 @@ class IdRunModel {
   // Returns the number of entries that were rewritten.
   uint64_t merge() {
     for (uint64_t rewritten = 0;;) {
-      const auto chosen =
-          spill::choose_runs_to_merge(runs_, {.window_ms = kWindowForever.count()}, restored_);
+      const auto chosen = spill::choose_runs_to_merge(runs_, restored_);
       if (chosen.empty()) return rewritten;
       book::RunHeader merged = chosen.back();
-      merged.entries = merged.expirable = spill::count_entries(chosen);
+      merged.entries = spill::count_entries(chosen);
       book::SpillRange& range = merged.summary.range;
       range.after = chosen.front().summary.range.after;
       RC_ASSERT_FALSE(range.has(restored_) && range.has(restored_ + 1));

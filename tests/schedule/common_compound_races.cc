@@ -77,7 +77,6 @@ class Rounds : SmallBook {
     options.accounts = 4000;
     options.payments = 40'000;
     options.holds = 16'000;
-    options.window = std::chrono::hours(24 * 365);
     return options;
   }
 

@@ -328,7 +328,7 @@ Outcome Payer::commit_by_chance() {
   if (third >= accounts) extra = Extra::nothing;
   const uint64_t amount = 1 + random.below(6);
   const bool any_version = random.below(100) < world_.options.any_percent;
-  if (world_.store().has_payment_records()) {
+  if (world_.options.shape.payment_blocks != 0) {
     ShortPayment form{.is_guarded = random.one_in(3),
                       .is_extended = random.one_in(2),
                       .as_follower = random.one_in(4)};

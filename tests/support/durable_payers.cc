@@ -7,7 +7,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kPatience{250};
 constexpr int64_t kNapUs = 2000;
-constexpr int64_t kPauseUs = 500;  // between payments: the window of ids is not to be filled
+constexpr int64_t kPauseUs = 500;  // between payments: the table of IDs is not to be filled
 
 }  // namespace
 

@@ -12,6 +12,7 @@
 #include "commit/executor.h"
 #include "commit/read.h"
 #include "log/block_space.h"
+#include "log/log_writer.h"
 #include "support/small_book.h"
 
 namespace casbook::test_support {
@@ -34,6 +35,19 @@ class IdTable {
   }
   uint64_t over(uint64_t bucket) const { return word(bucket, book::kOver); }
   uint64_t gone(uint64_t bucket) const { return word(bucket, book::kGone); }
+  // Leaves the mark of a dated ID that was lost before the book's conversion. It commits in the last
+  // session slot, which must be free.
+  void mark_as_lost(const PaymentId& id) const {
+    const commit::Unit home = tables.payments(bucket(id, 0));
+    log::LogWriter writer(store, store.sessions() - 1);
+    const auto head = commit::read_cell<book::kEntries>(store, writer.executor(), home);
+    commit::WriteSet set;
+    set.describe(commit::Kind::move_horizon, base::wall_clock_ms());
+    set.set(home, book::kGone, head.version, static_cast<uint64_t>(id.value.own_time_ms()),
+            head.value[book::kGone]);
+    if (writer.commit(set).outcome != commit::Outcome::committed)
+      throw std::runtime_error("the mark was not committed");
+  }
   // The words of that record in memory, its copy or the payment record itself.
   base::AtomicU64* record_words(uint64_t lsn) const {
     const uint64_t reference = store.slot(lsn).hi.load_relaxed();

@@ -22,7 +22,6 @@ CreateOptions busy_options(uint64_t records) {
   CreateOptions options = small_options();
   options.accounts = 512;
   options.payments = 4000;
-  options.window = std::chrono::seconds(10);
   options.records = records;
   return options;
 }
@@ -44,7 +43,6 @@ BusyLeader::BusyLeader(uint64_t records)
 void BusyLeader::work(int rounds) {
   for (int i = 0; i < rounds; ++i) {
     const int round = rounds_++;
-    step_wall_clock(2000);  // so that the horizon moves
     administer(round);
     take_leases(round);
     refuse(round);

@@ -45,7 +45,6 @@ inline PaymentId payment_id(uint64_t number) { return {ExternalId::of_number(num
 inline CreateOptions small_options() {
   return {.accounts = 64,
           .payments = 200,
-          .window = std::chrono::hours(24),
           .leases = 16,
           .ledgers = 4,
           .sessions = 8,

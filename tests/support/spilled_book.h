@@ -14,8 +14,7 @@ class SpilledBook : public SmallBook {
  public:
   static constexpr uint64_t kJournalId = 7;
 
-  explicit SpilledBook(std::chrono::milliseconds window = kWindowForever)
-      : SmallBook(options_with(window)) {
+  explicit SpilledBook(CreateOptions options = tiny_options()) : SmallBook(std::move(options)) {
     log::set_journal(core->store, {kJournalId, kTermMax});
   }
   ~SpilledBook() { core->attachment->close_session(own_session_); }
@@ -82,10 +81,9 @@ class SpilledBook : public SmallBook {
     return has_some;
   }
 
-  static CreateOptions options_with(std::chrono::milliseconds window) {
+  static CreateOptions tiny_options() {
     CreateOptions options = small_options();
     options.payments = 80;
-    options.window = window;
     return options;
   }
 

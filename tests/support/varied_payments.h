@@ -3,9 +3,11 @@
 
 #include <random>
 
+#include "commit/executor.h"
 #include "log/log_reader.h"
 #include "support/dated_id.h"
 #include "support/replica_arena.h"
+#include "support/spilled_book.h"
 
 namespace casbook::test_support {
 
@@ -26,7 +28,7 @@ inline raft::LogEntry take_plain(const commit::Store& store, uint64_t from_lsn,
   return entry;
 }
 
-// Its table of IDs is small and its window short, so payments evict IDs. They have each form of ID
+// Its table of IDs is small and often spilled, so payments evict IDs. They have each form of ID
 // that the short path takes, codes, user data, guards, either order, amounts of every length,
 // further postings and references.
 class VariedPayments {
@@ -59,10 +61,13 @@ class VariedPayments {
       if (n % 7 == 0) payment.user_data(random(), n);
       if (n % 11 == 0) payment.guard(grant.lease);
       must(book.session.pay(payment));
+      if (n % 26 == 0) book.spill();
       if (n != 450) continue;
       // Another term, so that versions and the token are from an earlier one.
-      must(book.book.set_quarantine(true));
-      must(book.book.set_quarantine(false));
+      commit::Executor executor(store());
+      const uint64_t term = book.book.position().term();
+      executor.seal(term);
+      executor.open(term + 1);
     }
   }
 
@@ -80,13 +85,12 @@ class VariedPayments {
     return list;
   }
 
-  SmallBook book;
+  SpilledBook book;
   ReplicaArena replica;
 
  private:
   static CreateOptions make_options() {
     CreateOptions options = small_options();
-    options.window = std::chrono::seconds(1);
     options.records = 8192;
     return options;
   }

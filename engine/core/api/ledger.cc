@@ -23,8 +23,7 @@ bool needs_history(const api::Core& core, const PaymentId& id, const Error& refu
   const auto known = book::look_up(core.store, core.tables, core.ids, id);
   if (!known || !book::may_be_retried(*known)) return false;
   // The refund of a retried order is stored with the retry's ID, so its own retry is a conflict.
-  return core.ids.find(book::make_retry_id(id)) ||
-         (refusal.code == Code::bad_argument && api::may_be_late_duplicate(*known));
+  return core.ids.find(book::make_retry_id(id)).has_value();
 }
 
 // Searches as Book::find_payment() does, but fails if the record is only delayed.
@@ -159,9 +158,9 @@ Result<void> Session::Impl::submit(book::Compound request, Until until,
     if (!receipt.replayed || (!lacks_amount && !sent[p].original)) continue;
     const auto core = forwards() ? book->share() : place->core;
     const PaymentId& id = request.payments[p].id();
-    // Only an ID that has left the window can stand for two originals.
+    // Only an ID that was used twice before the book's conversion can stand for two originals.
     const bool may_search =
-        core_for_history(until) && (lacks_amount || core->ids.age().peek_forgotten_horizon() != 0);
+        core_for_history(until) && (lacks_amount || core->ids.reuse_horizon() != 0);
     book::SlotCheck slots(core->store, core->tables);
     slots.begin();
     const book::PayerSlot slot = slots.find_payer_slot(request.payments[p]);
@@ -298,7 +297,7 @@ Result<book::Refunded> Book::refunded(const PaymentInfo& payment) const {
   const auto own = book::read_sums(table, book::HoldKey::of_refunds(payment));
   auto sums = own ? book::read_moved_refunds(core->store, core->tables, payment) : own.error();
   if (sums) *sums = book::add_sums(*sums, own->sums);
-  // Release 0.3 has recorded only these two postings of any credit from another group.
+  // A stored record of a credit from another group may have only these two of its postings.
   if (sums && payment.posting_count == 2 && book::is_booked_elsewhere(payment, 0))
     (*sums)[0] = (*sums)[1];
   if (auto here = book::check_sums_are_here(core->store, core->tables, payment); !here)

@@ -29,11 +29,6 @@ void add_record(const Core& core, HistorySource& source, FoundPayment& found) {
   if (use && use->payment.executed == known.executed) known = use->payment;
 }
 
-bool may_have_same_payer(const Core& core, const PaymentInfo& one, const PaymentInfo& other) {
-  return !book::SlotTable(core.store).head().is_placed() || !other.record_held ||
-         find_payer_slot(core, one) == find_payer_slot(core, other);
-}
-
 Result<FoundPayment> select_use(const Core& core, HistorySource& source,
                                 const PaymentSelector& selector, const Result<PaymentInfo>& known) {
   const auto& [id, position, is_recent, wants_guards, slot] = selector;
@@ -48,25 +43,14 @@ Result<FoundPayment> select_use(const Core& core, HistorySource& source,
       return base::bad_argument("another payer has used the ID last. Ask a gateway");
     if (older || older.error().code != Code::payment_missing) return older;
     Error missing = known.error();
-    missing.detail = "the book has no payment " + base::quoted(id.value.text()) +
-                     (is_recent ? " in its window" : "");
+    missing.detail = "the book has no payment " + base::quoted(id.value.text());
     return missing;
   }
   Result<FoundPayment> last = FoundPayment{*known};
   if ((!known->record_held || wants_guards) && known->position != Position{})
     add_record(core, source, *last);
   if (position && last->record_error) return *last->record_error;
-  if (position || is_recent || !may_be_late_duplicate(*known)) return last;
-
-  const Lookup paid(source.search(id));
-  if (paid.is_found() && paid->payment.executed && book::is_transfer(paid->payment.kind) &&
-      may_have_same_payer(core, paid->payment, last->payment))
-    return FoundPayment{paid->payment, paid->guards, {}, last->payment};
-  if (!paid.has_failed()) return last;
-  const Code code = paid.error().code;
-  const bool has_no_access =
-      code == Code::no_permission || code == Code::not_served || code == Code::io_error;
-  return has_no_access && core.ids.age().peek_forgotten_horizon() == 0 ? last : paid.error();
+  return last;
 }
 
 }  // namespace

@@ -46,12 +46,11 @@ class [[nodiscard]] Lookup {
 
 struct Core;
 
-// Without a position, it selects the last use of the ID. If that may be a refused duplicate, an
-// earlier payment is preferred.
+// Without a position, it selects the use of the ID that a retry is answered with.
 struct PaymentSelector {
   PaymentId id;
   std::optional<Position> position{};
-  bool is_recent = false;  // selects only the use that a retry is answered with
+  bool is_recent = false;  // does not search the history for an ID that the book lacks
   bool wants_guards = false;
   book::PayerSlot slot{};
 };
@@ -59,8 +58,7 @@ struct PaymentSelector {
 struct FoundPayment {
   PaymentInfo payment;
   std::vector<Lease> guards{};
-  std::optional<Error> record_error{};         // why only the window has the payment
-  std::optional<PaymentInfo> refused_later{};  // the last use of the ID, if that is not `payment`
+  std::optional<Error> record_error{};  // why the payment's record could not be read
 
   bool has_failed_read() const { return record_error && Lookup<bool>(*record_error).has_failed(); }
 };
@@ -95,7 +93,7 @@ class DaemonHistory final : public HistorySource {
 // Uses `source` only if the ring lacks the record.
 Result<LogRecord> fetch_record(const Core& core, HistorySource& source, const PaymentId& id,
                                Position position);
-// `known` is the result of looking the ID up in the window.
+// `known` is the result of Book::lookup().
 // Errors: payment_missing; past_missing if the payment may be in a gap; those of `source`.
 Result<FoundPayment> find_payment(const Core& core, HistorySource& source,
                                   const PaymentSelector& selector,

@@ -1,5 +1,4 @@
-// The uses of a payment id in the log. An id can have several, because the book judges it anew once
-// it has left the window.
+// The uses of a payment id in the log. An id can have several up to PaymentIds::reuse_horizon().
 #pragma once
 
 #include <algorithm>
@@ -44,12 +43,6 @@ inline Result<PaymentInfo> expect_use(const Result<LogRecord>& record, const Pay
 inline bool has_paid(const LogRecord& record, const PaymentId& id) {
   const auto use = find_use(record, id);
   return use && use->executed && book::is_transfer(use->kind);
-}
-
-// Returns whether this use may be the refused duplicate of an earlier payment. An id that carries
-// its time is never judged twice.
-inline bool may_be_late_duplicate(const PaymentInfo& use) {
-  return !use.executed && use.refusal != Code::outcome_unknown && use.id.value.own_time_ms() < 0;
 }
 
 // Returns the answer to the retry of a balancing payment whose record could not be read. It is not

@@ -102,7 +102,7 @@ void plan_regions(arena::CreateRequest& request) {
   };
   set(Region::attachments, g.attachments * sizeof(arena::AttachmentSlot));
   set(Region::sessions, g.sessions * sizeof(arena::SessionSlot));
-  set(Region::events, (kEventLines + arena::kOwnEvents) * sizeof(arena::EventLine));
+  set(Region::events, arena::kOwnEvents * sizeof(arena::EventLine));
   set(Region::followers, kFollowersMax * sizeof(log::FollowerSlot));
   set(Region::log_slots, g.records * sizeof(commit::LogSlot));
   set(Region::record_index, g.records * sizeof(commit::IndexSlot));

@@ -16,7 +16,7 @@ auto find_order(const PaymentSelector& selector, const auto& find, const auto& p
                                     ? Lookup(own).is_absent()
                                     : own && book::may_be_retried(std::invoke(payment_of, *own));
   if (selector.is_recent || !may_be_elsewhere) return own;
-  // A retry is later than its refusal, so it is in the window if the refusal is.
+  // A retry is later than its refusal, so the book knows its ID if it knows that of the refusal.
   auto recent =
       selector.position ? own : find({.id = selector.id, .is_recent = true, .slot = selector.slot});
   if (Lookup(recent).has_failed()) return recent;

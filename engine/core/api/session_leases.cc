@@ -45,8 +45,8 @@ bool has_slot_tag(std::string_view name) {
   return closing != std::string_view::npos && closing > opening + 1;
 }
 
-// Leaves out the names that have no tag and whose slots have always been in other groups. Since
-// release 0.2, each group grants those to its own processes. casbook's own locks concern one book.
+// Leaves out the names that have no tag and whose slots have always been in other groups. Each
+// group grants those to its own processes. casbook's own locks concern one book.
 template <class Place>
 [[gnu::noinline]] std::vector<std::string_view> list_slot_names(
     Place& at, std::span<const std::string_view> names) {
@@ -338,7 +338,6 @@ Result<std::vector<Grant>> Session::wait_acquire_all(std::span<const std::string
 
 Result<Position> Session::run_lease_step(const std::function<Result<void>(LeaseStep&)>& work) {
   const auto run_step = [&](Impl::Place& at) -> Result<Position> {
-    if (auto ok = lease::check_format(at.core->store, "change_leases"); !ok) return ok.error();
     auto position = lease::retry_conflicts([&]() -> Result<Position> {
       lease::Step step(at.leases, at.writer);
       book::SlotCheck slots(at.core->store, at.core->tables);

@@ -106,8 +106,6 @@ std::optional<uint32_t> Attachment::try_open_session() {
       const uint64_t claimed = slot_word(slot_generation(word) + 1, SlotState::live);
       if (!slot.owner.cas16_acq_rel({word, last_owner}, {claimed, ref_.value})) continue;
       base::fault_point(base::FaultPoint::session_after_claim);
-      // Relaxed: a reader who still sees the last owner's wait looks at that lease in vain.
-      slot.waiting_on.store_relaxed(0);
       return session;
     }
   }

@@ -54,20 +54,20 @@ static_assert(std::is_standard_layout_v<AttachmentSlot> &&
               std::has_unique_object_representations_v<AttachmentSlot>);
 
 // Two cache lines per session. Writer: its session; state also by whoever takes it over. All but
-// `owner` and `waiting_on` outlives the owner: the next one goes on where the last one stopped.
+// `owner` outlives the owner: the next one goes on where the last one stopped.
 struct alignas(128) SessionSlot {
   base::AtomicPair owner;          // {generation << 2 | SlotState, AttachmentRef}: claimed as one
   base::AtomicU64 next;            // which descriptor comes next
   base::AtomicU64 open_block;      // block + 1 << 32 | bytes used; 0 = none
   base::AtomicU64 claiming_block;  // block + 1 named before it is owned; 0 = none
-  base::AtomicU64 waiting_on;      // lease cell + 1 it sleeps on; 0 = none
+  base::AtomicU64 reserved;
   // As open_block and claiming_block, of payment records.
   base::AtomicU64 open_payments, claiming_payments;
   // Counters, for people: payments executed; refused and recorded so; and of all kinds of commits.
   base::AtomicU64 commits, conflicts, refusals, helps, leftovers, slow_lane, payments, denials;
 };
 static_assert(sizeof(SessionSlot) == 128 && offsetof(SessionSlot, next) == 16);
-static_assert(offsetof(SessionSlot, waiting_on) == 40 && offsetof(SessionSlot, commits) == 64);
+static_assert(offsetof(SessionSlot, open_payments) == 48 && offsetof(SessionSlot, commits) == 64);
 static_assert(std::is_standard_layout_v<SessionSlot> &&
               std::has_unique_object_representations_v<SessionSlot>);
 

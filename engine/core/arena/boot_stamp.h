@@ -5,8 +5,7 @@
 // therefore trusted only in the boot that stamped it. Afterwards it is *stale*: it counts as
 // missing, as it would in /dev/shm, and its daemon rebuilds it.
 //
-// The stamp is the word at byte 480 of the header page. It is 0 in files of release 0.3 and
-// earlier.
+// The stamp is the word at byte 480 of the header page. A stored file may have 0 there.
 #pragma once
 
 #include <cstdint>

@@ -30,9 +30,9 @@ static_assert(offsetof(EventLine, sequence) == 0 && offsetof(EventLine, woken) =
 static_assert(std::is_standard_layout_v<EventLine> &&
               std::has_unique_object_representations_v<EventLine>);
 
-// Behind the lines that leases share: of those who wait for the disk, of the daemon that waits for
-// them, and of those who wait for a majority (its memory, proof that this node leads). Apart, so that
-// nobody is woken by what somebody else waits for.
+// The region of events has the lines of those who wait for the disk, of the daemon that waits
+// for them, and of those who wait for a majority (its memory, proof that this node leads). They are
+// apart, so that nobody is woken by what somebody else waits for.
 enum OwnEvent : uint32_t { kDurableEvent, kDemandEvent, kQuorumEvent, kOwnEvents };
 
 enum class WaitEnd { notified, timed_out, interrupted };

@@ -49,7 +49,7 @@ uint64_t bytes_needed(Region region, const Geometry& geometry) {
     case Region::sessions:
       return geometry.sessions * sizeof(SessionSlot);
     case Region::events:
-      return (kEventLines + kOwnEvents) * sizeof(EventLine);
+      return kOwnEvents * sizeof(EventLine);
     default:
       return 0;
   }

@@ -253,7 +253,7 @@ struct ReplicationLines {
   base::AtomicU64 digest_position;      // of the last of these that was equal, or was made
   base::AtomicU64 member_roles;         // MemberRole of nodes[i]: bits 4i .. 4i + 3
   base::AtomicU64 refused_disks;        // nodes met with another disk than their id had before
-  base::AtomicU64 are_members_current;  // all members run a release after 0.2 (1) or 0.3 (2)
+  base::AtomicU64 reserved_word;
   base::AtomicU64 resize_until_ns;      // of a single host, see api/live_resize.h
 };
 static_assert(std::is_standard_layout_v<ReplicationLines> &&

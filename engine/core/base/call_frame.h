@@ -33,7 +33,7 @@ constexpr uint8_t kCallNeedsConfirmation =
     1;                                     // a majority must confirm the leader after it has run
 constexpr uint8_t kCallMayHaveRun = 2;     // an earlier attempt got no answer
 constexpr uint8_t kCallIsConditional = 4;  // even a first attempt yields to later changes
-constexpr uint8_t kCallIsStamped = 8;      // its position is its stamp, which release 0.4 ignores
+constexpr uint8_t kCallIsStamped = 8;      // its position is its stamp
 constexpr uint8_t kCallEndsAttempts = 16;  // the leader makes its declines final (api/declines.h)
 // If the book holds such a transfer up, those that follow it are refused as stale.
 constexpr uint8_t kCallKeepsOrder = 32;

@@ -48,7 +48,6 @@ constexpr uint64_t kRecordsMax = 1ull << 32;
 constexpr uint64_t kBlockBytesDefault = 16 * 1024;  // a session's unit of room for copied records
 constexpr uint32_t kFollowersMax = 16;
 constexpr uint32_t kAttachmentsMax = 1024;
-constexpr uint32_t kEventLines = 256;        // waiting: leases are hashed onto these
 constexpr uint32_t kTermStarts = 64;         // terms of which is remembered where they began
 constexpr uint64_t kSpinUsMax = 10'000;      // for which a waiter may poll before it sleeps
 constexpr uint64_t kNameLookMs = 100;        // between two looks whether a book's file has its name

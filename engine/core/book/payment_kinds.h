@@ -81,7 +81,7 @@ inline std::optional<Amount> moved_by(const PaymentInfo& payment) {
 
 inline const PaymentTerms kPlainTerms{};
 
-// Release 0.3 recorded a payment across groups as the capture of the hold that has its ID.
+// A stored record may have a payment across groups as the capture of the hold that has its ID.
 inline void correct_kind_of_half(PaymentInfo& payment) {
   const bool is_own_capture = payment.kind == PaymentKind::capture && payment.related == payment.id;
   if (payment.counterparty.group == 0 || !is_own_capture) return;

@@ -121,7 +121,6 @@ Body Committer::publish(uint32_t index, const WriteSet& set, uint64_t epoch) {
   body.status = &descriptor.status;
   body.agreed = place.agreed;
   body.count = count;
-  body.event_1 = set.event_1();
   body.judged_count = set.judged_count();
   body.entries = entries.data();
   return body;

@@ -72,7 +72,7 @@ enum class Kind : uint8_t {
   close_account = 4,
   payment = 5,
   refusal = 6,       // of a payment, recorded under its id
-  move_horizon = 7,  // of what may be evicted: book/ids/age.h
+  move_horizon = 7,  // a tick of the age, a step of a spill, or other upkeep of the tables
   lease_acquire = 8,
   lease_renew = 9,
   lease_release = 10,
@@ -96,7 +96,7 @@ enum class Kind : uint8_t {
 };
 
 //   +0     status     16   owner, helpers by CAS
-//   +16    head        8   entries | note words << 8 | kind << 16 | (event + 1) << 32;
+//   +16    head        8   entries | note words << 8 | kind << 16 |
 //                          wide << 24 | entries / 256 << 25 | note words / 256 << 28
 //   +24    epoch       8   the gate's epoch at publication: the term of the commit
 //   +32    time_ms     8   date
@@ -136,9 +136,9 @@ struct BodyPlace {
   uint32_t count, note_count;
 };
 
-constexpr uint64_t make_head(uint32_t entries, uint32_t note_words, Kind kind, uint32_t event_1) {
+constexpr uint64_t make_head(uint32_t entries, uint32_t note_words, Kind kind) {
   return (entries & 0xff) | (note_words & 0xff) << 8 | static_cast<uint64_t>(kind) << 16 |
-         entries >> 8 << 25 | note_words >> 8 << 28 | uint64_t{event_1} << 32;
+         entries >> 8 << 25 | note_words >> 8 << 28;
 }
 constexpr uint32_t head_entries(uint64_t head) {
   return static_cast<uint32_t>((head & 0xff) | (head >> 25 & 7) << 8);

@@ -109,8 +109,6 @@ Executor::Step Executor::advance(const Body& body, Blocker& blocker, Decision& d
                                                        : FaultPoint::commit_after_abort);
   apply_and_release(body, decision, held);
   if (lsn != 0) help_tail(lsn);
-  if (decision.state == State::committed && body.event_1 != 0)
-    arena::notify(store_.event(body.event_1 - 1));
   return Step::decided;
 }
 
@@ -425,7 +423,6 @@ bool Executor::copy_descriptor(BodyCopy& copy) const {
   body.epoch = descriptor.epoch.load_relaxed();
   const BodyPlace place = store_.body_of(descriptor, head);
   body.count = place.count, body.agreed = place.agreed;
-  body.event_1 = static_cast<uint32_t>(head >> 32);
   body.judged_count = 0;
   bool in_bounds = true;
   for (uint32_t i = 0; i < body.count; ++i) {

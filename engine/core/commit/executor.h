@@ -26,7 +26,7 @@ struct Body {
   base::AtomicPair* status = nullptr;
   uint64_t undecided = 0;              // the status word while it is undecided, with all its bits
   base::AtomicPair* agreed = nullptr;  // one for each entry; null: a payment record
-  uint32_t count = 0, judged_count = 0, event_1 = 0;
+  uint32_t count = 0, judged_count = 0;
   const EntryValue* entries = nullptr;
 };
 

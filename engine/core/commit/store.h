@@ -45,8 +45,7 @@ class Store {
   uint64_t ring_slots() const { return ring_mask_ + 1; }
   uint32_t sessions() const { return sessions_; }
   arena::SessionSlot& session(uint32_t index) const { return session_slots_[index]; }
-  arena::EventLine& event(uint32_t index) const { return events_[index % kEventLines]; }
-  arena::EventLine& own_event(arena::OwnEvent event) const { return events_[kEventLines + event]; }
+  arena::EventLine& own_event(arena::OwnEvent event) const { return events_[event]; }
   Descriptor& descriptor(uint32_t session, uint32_t index) const {
     return descriptors_[session * kDescriptorsPerSession + index];
   }

@@ -16,7 +16,7 @@ namespace casbook::commit {
 class WriteSet {
  public:
   void clear() {
-    count_ = note_count_ = event_1_ = modes_ = judged_ = 0;
+    count_ = note_count_ = modes_ = judged_ = 0;
     kind_ = Kind::none, doomed_ = false;
   }
 
@@ -74,8 +74,6 @@ class WriteSet {
     std::copy(words.begin(), words.end(), note_ + note_count_);
     note_count_ += static_cast<uint32_t>(words.size());
   }
-  // Who waits on this event is woken when the commit is decided.
-  void wake(uint32_t event) { event_1_ = event + 1; }
 
   // Whether so many more entries and note words fit into a wide commit.
   bool has_room(size_t entries, size_t note_words) const {
@@ -96,11 +94,10 @@ class WriteSet {
   std::span<const uint64_t> entry_words() const { return {&entries_[0].where, 4u * count_}; }
   std::span<const uint64_t> notes() const { return {note_, note_count_}; }
   uint64_t head() const {
-    return make_head(count_, note_count_, kind_, event_1_) | (is_wide() ? kWideHead : 0);
+    return make_head(count_, note_count_, kind_) | (is_wide() ? kWideHead : 0);
   }
   Kind kind() const { return kind_; }
   uint64_t time_ms() const { return static_cast<uint64_t>(time_ms_); }
-  uint32_t event_1() const { return event_1_; }
 
  private:
   static constexpr uint32_t bit(Mode mode) { return 1u << static_cast<uint32_t>(mode); }
@@ -126,7 +123,7 @@ class WriteSet {
   void put_slow(const EntryValue& entry);
   void check_neighbours(uint32_t at);
 
-  uint32_t count_ = 0, note_count_ = 0, event_1_ = 0;
+  uint32_t count_ = 0, note_count_ = 0;
   uint32_t modes_ = 0;  // a bit per mode that occurs
   uint32_t judged_ = 0;
   Kind kind_ = Kind::none;

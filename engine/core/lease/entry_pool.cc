@@ -18,7 +18,7 @@ bool Lines::is_pool_user(uint32_t session) const {
 }
 
 PooledEntry* Lines::claim_pooled(Ticket ticket, uint64_t hash, bool is_first) const {
-  CASBOOK_ASSERT(exist() && ticket != 0 && ticket != kNoTicket);
+  CASBOOK_ASSERT(ticket != 0 && ticket != kNoTicket);
   // The bound keeps the sweeps of a full pool cheap, and leaves room for a waiter of each session.
   const uint64_t home_size = pool_.size() / kLineBuckets;
   const uint64_t steps_max =

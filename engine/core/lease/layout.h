@@ -3,8 +3,6 @@
 // A cell is found by its key, a name and a seat. Seat 0 is the name's own cell: it has the
 // exclusive holder, or counts the holders of a shared lease. Each of those has a cell of its own,
 // seat 1 and up, so its token, deadline and guard are those of any lease.
-//
-// Format 7 has seat 0 only, no value, and words 20 to 30 are zero.
 #pragma once
 
 #include <casbook/lease.h>

@@ -48,7 +48,7 @@ Result<Position> Leases::commit(const Moment& at, WriteSet& set, Kind kind) cons
 
 Result<Grant> Leases::try_acquire(log::LogWriter& writer, std::string_view name,
                                   const AcquireOptions& options, int64_t date_ms, Ticket ticket) {
-  if (auto ok = check_request(store_, name, options); !ok) return ok.error();
+  if (auto ok = check_request(name, options); !ok) return ok.error();
   const Key key = table_.key_of(name);
   const Request request{key, options, std::min(ticket, ticket_in(key.hash))};
   return retry_conflicts([&] { return attempt({writer, date_ms, clock_.read(date_ms)}, request); });
@@ -61,7 +61,7 @@ Result<Grant> Leases::try_acquire(log::LogWriter& writer, std::string_view name,
   if (exists && slot.is_shared()) return meet_shares(at, request, slot);
   if (exists && slot.has_holder() && !owners_.has_lapsed(slot, at.now_ns))
     return meet_holder(at, request, slot);
-  if (lines_.has_earlier(key.hash, request.ticket)) return refuse_held(key, slot);
+  if (lines_.has_earlier(key.hash, request.ticket)) return refuse_held(key);
   if (request.options.permits != 1)
     return grant_share(at, {key.at_seat(1), request.options, request.ticket}, slot, exists);
   if (!exists) return grant_new_name(at, request, slot);
@@ -72,8 +72,8 @@ Result<Grant> Leases::try_acquire(log::LogWriter& writer, std::string_view name,
   });
 }
 
-Code Leases::refuse_held(const Key& key, const Slot& slot, int64_t deadline_ns) {
-  obstacle_ = {key.hash, slot.unit(), deadline_ns};
+Code Leases::refuse_held(const Key& key, int64_t deadline_ns) {
+  obstacle_ = {key.hash, deadline_ns};
   return Code::lease_held;
 }
 
@@ -89,7 +89,7 @@ Code Leases::refuse_held(const Key& key, const Slot& slot, int64_t deadline_ns) 
     return grant;
   }
   if (options.owner_id == 0 || !owners_.is_owner(slot, options) || slot.is_revoking())
-    return refuse_held(request.key, slot, slot.deadline());
+    return refuse_held(request.key, slot.deadline());
   if (!is_same_kind) return Code::lease_deadlock;
   if (may_have_forgotten(slot, kAcquireOperation)) return Code::outcome_unknown;
   const int64_t deadline = std::max(slot.deadline(), deadline_after(at.now_ns, options.ttl));
@@ -126,8 +126,7 @@ int64_t Leases::plan_grant(const Moment& at, Slot& slot, std::string_view name,
   slot.put_count(1, options.user_tag);
   slot.put(kAcquireOperation, options.operation_id);
   if (!options.value.empty()) slot.put_text(name, options.value);
-  if (store_.has_later_room())
-    slot.put(kTraits, traits | options.value.size() << kValueBytesShift |
+  slot.put(kTraits, traits | options.value.size() << kValueBytesShift |
                           (static_cast<uint64_t>(at.date_ms) & kDateMask));
   return deadline;
 }
@@ -206,7 +205,7 @@ Result<void> Leases::read_held(const Moment& at, const Lease& lease, Slot& slot)
 
 Result<Grant> Leases::renew(log::LogWriter& writer, const Lease& lease,
                             std::chrono::milliseconds ttl, int64_t date_ms, Renewal renewal) {
-  if (auto ok = check_ttl(store_, ttl); !ok) return ok.error();
+  if (auto ok = check_ttl(ttl); !ok) return ok.error();
   return retry_conflicts([&]() -> Result<Grant> {
     const Moment at{writer, date_ms};
     Slot slot;
@@ -287,7 +286,6 @@ Result<Position> Leases::vacate(const Moment& at, Slot& slot, Kind kind) {
   slot.add_to(set);
   if (slot.seat() != 0)
     if (auto counted = uncount_share(at, slot, set); !counted) return counted.error().code;
-  if (!lines_.exist()) set.wake(Table::event_of(slot.unit()));
   const auto position = commit(at, set, kind);
   if (!position) return position.error().code;
   lines_.call_first(table_.key_of(slot.name()).hash);

@@ -120,7 +120,6 @@ class Leases {
   // Why the last attempt answered lease_held.
   struct Obstacle {
     uint64_t hash = 0;
-    Unit unit = 0;
     int64_t deadline_ns = kNever;
   };
 
@@ -134,7 +133,7 @@ class Leases {
   Result<Released> attempt_release(log::LogWriter& writer, const Lease& lease,
                                    uint64_t operation_id, int64_t date_ms);
   bool may_have_forgotten(const Slot& slot, uint32_t operation_word) const;
-  Code refuse_held(const Key& key, const Slot& slot, int64_t deadline_ns = kNever);
+  Code refuse_held(const Key& key, int64_t deadline_ns = kNever);
   Result<void> read_held(const Moment& at, const Lease& lease, Slot& slot) const;
   // Returns the deadline.
   int64_t plan_grant(const Moment& at, Slot& slot, std::string_view name,

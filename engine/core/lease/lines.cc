@@ -2,7 +2,7 @@
 
 #include <tuple>
 
-#include "commit/later_room.h"
+#include "commit/region_room.h"
 
 namespace casbook::lease {
 
@@ -53,24 +53,14 @@ int64_t pid_of(const arena::Mapping& mapping, arena::AttachmentRef ref) {
   return static_cast<int64_t>(slot.pid.load_relaxed());
 }
 
-Lines::Lines(const commit::Store& store, const Owners& owners) : store_(store), owners_(owners) {
-  const uint32_t sessions = store.sessions();
-  const uint64_t bytes =
-      store.mapping().header().regions[static_cast<uint32_t>(arena::Region::sessions)].bytes;
-  if (!store.has_later_room() ||
-      bytes < sessions * sizeof(arena::SessionSlot) + line_bytes(sessions))
-    return;
-  board_ = reinterpret_cast<LineBoard*>(&store.session(0) + sessions);
-  waiters_ = reinterpret_cast<WaiterLines*>(board_ + 1);
-  entries_ = reinterpret_cast<base::AtomicPair*>(waiters_ + sessions);
-  const uint64_t pool_bytes = sessions * commit::kPooledEntryBytesPerSession;
-  constexpr uint64_t kEventBytes = kEventLines * sizeof(arena::EventLine);
-  const uint64_t room = bytes - sessions * sizeof(arena::SessionSlot) - line_bytes(sessions);
-  if (room >= pool_bytes && pool_bytes > kEventBytes)
-    pool_ = {reinterpret_cast<PooledEntry*>(entries_ + sessions), pool_bytes / sizeof(PooledEntry)};
-  else
-    pool_ = {reinterpret_cast<PooledEntry*>(&store.event(0)), kEventBytes / sizeof(PooledEntry)};
-}
+Lines::Lines(const commit::Store& store, const Owners& owners)
+    : store_(store),
+      owners_(owners),
+      board_(reinterpret_cast<LineBoard*>(&store.session(0) + store.sessions())),
+      waiters_(reinterpret_cast<WaiterLines*>(board_ + 1)),
+      entries_(reinterpret_cast<base::AtomicPair*>(waiters_ + store.sessions())),
+      pool_(reinterpret_cast<PooledEntry*>(entries_ + store.sessions()),
+            store.sessions() * commit::kPooledEntryBytesPerSession / sizeof(PooledEntry)) {}
 
 // Returns 0 if there is none. Relaxed: it is only a hint. An older ticket may have joined since, so
 // it must not decide who is woken.
@@ -172,7 +162,7 @@ void Lines::count_join(Ticket ticket, uint64_t hash) const {
 
 std::vector<Lines::Waiting> Lines::list(std::optional<uint64_t> hash) const {
   std::vector<Waiting> list;
-  if (!exist() || (hash && !may_have_waiters(*hash))) return list;
+  if (hash && !may_have_waiters(*hash)) return list;
   for (uint32_t session = 0; session < store_.sessions(); ++session) {
     const Ticket ticket = entries_[session].lo.load_acquire();  // [line]
     if (ticket == 0 || (hash && hash != entries_[session].hi.load_relaxed())) continue;

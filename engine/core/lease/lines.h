@@ -47,9 +47,8 @@ inline int64_t line_time_factor = 1;
 #endif
 int64_t line_time(int64_t ns);
 
-// From format 8, the session slots are followed by a LineBoard, a WaiterLines for each session, an
-// entry (AtomicPair) for each session, and the pool. All start as zeros. A file without room for
-// the pool has it in the events of the leases' cells, which only format 7 uses.
+// The session slots are followed by a LineBoard, a WaiterLines for each session, an entry
+// (AtomicPair) for each session, and the pool. All start as zeros.
 struct LineBucket {  // shared by names with the same low hash bits; waiters and releasers write it
   base::AtomicU64 joins;     // +0
   base::AtomicU64 empty_at;  // +8   `joins` before a scan that found no entry of this bucket
@@ -87,8 +86,6 @@ class Lines {
  public:
   Lines(const commit::Store& store, const Owners& owners);
 
-  // False in format 7, where every line is empty.
-  bool exist() const { return board_ != nullptr; }
   // Returns whether an earlier ticket is waiting (Q1). Costs two loads if the line is empty.
   bool has_earlier(uint64_t hash, Ticket ticket) const {
     return may_have_waiters(hash) && known_first(hash) != ticket &&
@@ -125,7 +122,7 @@ class Lines {
   LineBucket& bucket(uint64_t hash) const { return board_->buckets[hash % kLineBuckets]; }
   bool may_have_waiters(uint64_t hash) const {
     // Relaxed: an old `empty_at` costs a scan; `joins` is ordered by the fence of call_first().
-    return board_ && bucket(hash).joins.load_relaxed() != bucket(hash).empty_at.load_relaxed();
+    return bucket(hash).joins.load_relaxed() != bucket(hash).empty_at.load_relaxed();
   }
   Ticket known_first(uint64_t hash) const;
   Earlier scan(uint64_t hash, Ticket before) const;
@@ -149,13 +146,13 @@ class Lines {
 
   const commit::Store& store_;
   const Owners& owners_;
-  LineBoard* board_ = nullptr;
-  WaiterLines* waiters_ = nullptr;
-  base::AtomicPair* entries_ = nullptr;
+  LineBoard* board_;
+  WaiterLines* waiters_;
+  base::AtomicPair* entries_;
   std::span<PooledEntry> pool_;
 };
 
-// One wait of one session. Precondition: the lines exist.
+// One wait of one session.
 class Waiter {
  public:
   Waiter(const Lines& lines, uint32_t session, const AcquireOptions& options);

@@ -10,23 +10,6 @@ int64_t Listing::deadline_here(const Slot& slot, int64_t now_ns) const {
   return static_cast<int64_t>(static_cast<uint64_t>(now_ns) + slot[kTtl]);
 }
 
-std::vector<Lines::Waiting> Listing::list_waiters() const {
-  if (lines_.exist()) return lines_.list();
-  std::vector<Lines::Waiting> list;
-  for (uint32_t s = 0; s < store_.sessions(); ++s) {
-    // Relaxed: only displayed. A dead session leaves its mark behind, so check its owner too.
-    const arena::SessionSlot& session = store_.session(s);
-    const Unit unit = session.waiting_on.load_relaxed() - 1;
-    const arena::AttachmentRef owner{session.owner.hi.load_relaxed()};
-    if (!table_.is_lease(unit) || !owners_.is_alive(owner)) continue;
-    Slot slot;
-    slot.read(store_, nullptr, unit);
-    list.push_back({table_.key_of(slot.name()).hash, 0, {.pid = pid_of(store_.mapping(), owner)}});
-  }
-  std::ranges::stable_sort(list, {}, &Lines::Waiting::hash);
-  return list;
-}
-
 LeaseInfo Listing::describe(const Slot& slot, std::span<const Lines::Waiting> waiters) const {
   const Key key = table_.key_of(slot.name());
   const int64_t now = base::boot_clock_ns();
@@ -66,7 +49,7 @@ LeaseInfo Listing::describe(const Slot& slot, std::span<const Lines::Waiting> wa
 
 std::vector<LeaseInfo> Listing::holders(std::string_view name) const {
   const Key key = table_.key_of(name);
-  const auto waiters = lines_.exist() ? lines_.list(key.hash) : list_waiters();
+  const auto waiters = lines_.list(key.hash);
   std::vector<LeaseInfo> list;
   table_.for_each_holder(key, nullptr,
                          [&](const Slot& slot) { list.push_back(describe(slot, waiters)); });
@@ -74,7 +57,7 @@ std::vector<LeaseInfo> Listing::holders(std::string_view name) const {
 }
 
 std::vector<LeaseInfo> Listing::all(size_t count_max) const {
-  const auto waiters = list_waiters();
+  const auto waiters = lines_.list();
   std::vector<LeaseInfo> list;
   Slot slot;
   for (uint64_t i = 0; i < table_.count() && list.size() < count_max; ++i) {
@@ -118,7 +101,7 @@ Census Listing::count() const {
     if (!slot.has_holder()) continue;
     ++(deadline_here(slot, now) <= now || owners_.is_dead(slot) ? census.lapsed : census.held);
   }
-  for (const Lines::Waiting& waiting : list_waiters()) {
+  for (const Lines::Waiting& waiting : lines_.list()) {
     census.waiters += waiting.count;
     census.longest_wait = std::max(census.longest_wait, waiting.waiter.waited);
   }

@@ -28,7 +28,6 @@ class Listing {
   Census count() const;
 
  private:
-  std::vector<Lines::Waiting> list_waiters() const;
   LeaseInfo describe(const Slot& slot, std::span<const Lines::Waiting> waiters) const;
   int64_t deadline_here(const Slot& slot, int64_t now_ns) const;
 

@@ -39,7 +39,6 @@ Result<Position> Leases::mark_revoking(const Moment& at, const Lease& lease, int
 Result<Revoked> Leases::request_release(log::LogWriter& writer, std::string_view name,
                                         const RevokeOptions& options) {
   if (auto ok = check_name(name); !ok) return ok.error();
-  if (auto ok = check_format(store_, "revoking a lease"); !ok) return ok.error();
   if (options.grace.count() < 0 || options.grace > kLeaseTtlMax)
     return base::bad_argument("grace: expected 0 to 100 years");
   std::vector<Lease> holders;

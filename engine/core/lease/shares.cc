@@ -30,8 +30,7 @@ namespace casbook::lease {
     return grant_share(at, {request.key.at_seat(vacant), options, request.ticket}, own, true);
   // Another caller may have evicted the shares that `own` counts.
   slot.read(store_, at.executor(), own.unit());
-  return slot.version() != own.version() ? kConflict
-                                         : refuse_held(request.key, own, first_deadline);
+  return slot.version() != own.version() ? kConflict : refuse_held(request.key, first_deadline);
 }
 
 Result<void> Leases::evict_lapsed_shares(const Moment& at, const Key& key) {
@@ -92,7 +91,7 @@ Result<void> Leases::uncount_share(const Moment& at, const Slot& seat,
 }
 
 Result<Grant> Leases::downgrade(log::LogWriter& writer, const Lease& lease, uint32_t permits) {
-  if (auto ok = check_permits(store_, permits, 2); !ok) return ok.error();
+  if (auto ok = check_permits(permits, 2); !ok) return ok.error();
   return retry_conflicts([&]() -> Result<Grant> {
     const Moment at{writer};
     Slot own;
@@ -120,7 +119,7 @@ Result<Grant> Leases::downgrade(log::LogWriter& writer, const Lease& lease, uint
 Result<Position> Leases::set_permits(log::LogWriter& writer, std::string_view name,
                                      uint32_t permits) {
   if (auto ok = check_name(name); !ok) return ok.error();
-  if (auto ok = check_permits(store_, permits, 1); !ok) return ok.error();
+  if (auto ok = check_permits(permits, 1); !ok) return ok.error();
   const Key key = table_.key_of(name);
   return retry_conflicts([&]() -> Result<Position> {
     const Moment at{writer};

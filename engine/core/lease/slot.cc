@@ -37,8 +37,7 @@ void Slot::put_text(std::string_view name, std::string_view value) {
   CASBOOK_ASSERT(name.size() + value.size() <= sizeof text);
   std::copy(value.begin(), value.end(),
             std::copy(name.begin(), name.end(), reinterpret_cast<char*>(text)));
-  // Release 0.1 compares all words of a name.
-  const size_t count = std::max<size_t>(kNameWords, (name.size() + value.size() + 7) / 8);
+  const size_t count = (name.size() + value.size() + 7) / 8;
   for (uint32_t i = 0; i < count; ++i) put(text_word(i), text[i]);
 }
 

@@ -82,7 +82,7 @@ void Step::grant(std::string_view text, std::string_view value, std::chrono::mil
                          .operation_id = operation_id_,
                          .value = std::string(value),
                          .user_tag = user_tag()};
-  accept(check_request(leases_.store_, text, options));
+  accept(check_request(text, options));
   Name* const name = open_exclusive(text);
   if (!name) return;
   name->write = Write::grant;
@@ -92,7 +92,7 @@ void Step::grant(std::string_view text, std::string_view value, std::chrono::mil
 }
 
 void Step::set_deadline(std::string_view text, std::chrono::milliseconds ttl) {
-  accept(check_ttl(leases_.store_, ttl));
+  accept(check_ttl(ttl));
   Name* const name = open_exclusive(text);
   if (name && !name->is_held) accept(missing_in_step(text));
   if (!failure_) return;
@@ -206,7 +206,7 @@ Result<std::vector<Grant>> Step::acquire_all(std::span<const std::string_view> t
     if (name.is_held && options.owner_id != 0 && owners.is_owner(name.slot, options))
       return Code::lease_deadlock;
     if (name.is_held || leases_.lines_.has_earlier(name.key.hash, ticket))
-      return leases_.refuse_held(name.key, name.slot);
+      return leases_.refuse_held(name.key);
     name.write = Write::grant;
     name.granted = options;
   }

@@ -66,7 +66,6 @@ class Table {
   Unit at(uint64_t index) const { return first_ + index * 8; }
   uint64_t count() const { return count_ << doublings(); }
   uint32_t doublings() const { return store_.mapping().count_doublings(arena::GrowingTable::leases); }
-  static uint32_t event_of(Unit unit) { return static_cast<uint32_t>(unit / 8 % kEventLines); }
 
  private:
   bool find_behind_home(const Key& key, commit::Executor* executor, Slot& slot) const;

@@ -15,37 +15,22 @@ namespace casbook::lease {
 
 namespace {
 
-// Format 7 has no lines: all waiters sleep on the event of the lease's cell and race for it, as
-// those of release 0.1 beside them. This shows one in listings.
-class WaitingMark {
- public:
-  WaitingMark(arena::SessionSlot& slot, Unit unit) : slot_(slot) {
-    slot_.waiting_on.store_relaxed(unit + 1);
-  }
-  ~WaitingMark() { slot_.waiting_on.store_relaxed(0); }
-  WaitingMark(const WaitingMark&) = delete;
-  WaitingMark& operator=(const WaitingMark&) = delete;
-
- private:
-  arena::SessionSlot& slot_;
-};
-
 template <class T>
 bool is_held_by_another(const Result<T>& answer) {
   return !answer && answer.error().code == Code::lease_held;
 }
 
-Result<void> check_names(const commit::Store& store, std::span<const std::string_view> names,
+Result<void> check_names(std::span<const std::string_view> names,
                          const AcquireOptions& options) {
   if (names.empty() || names.size() > kLeaseStepNamesMax)
     return base::bad_argument("leases: expected 1 to 16 names");
   if (options.permits != 1) return base::bad_argument("permits: expected 1 with several names");
   for (const std::string_view name : names) {
-    if (auto ok = check_request(store, name, options); !ok) return ok;
+    if (auto ok = check_request(name, options); !ok) return ok;
     if (std::count(names.begin(), names.end(), name) > 1)
       return base::bad_argument("lease name " + base::quoted(name) + " is given more than once");
   }
-  return check_format(store, "acquiring several leases at once");
+  return {};
 }
 
 }  // namespace
@@ -60,25 +45,19 @@ Result<void> Leases::check_wait(const std::stop_token& stop) const {
 
 Result<void> Leases::wait(uint32_t session, const AcquireOptions& options, const Try& is_answered) {
   const int64_t until = deadline_after(base::monotonic_ns(), std::min(options.wait, kLeaseTtlMax));
-  std::optional<Waiter> waiter;
-  std::optional<WaitingMark> mark;
-  if (lines_.exist()) waiter.emplace(lines_, session, options);
+  Waiter waiter(lines_, session, options);
+  arena::EventLine& event = waiter.event();
   for (;;) {
     const uint64_t hash = obstacle_.hash;
-    if (waiter)
-      waiter->stand_in(hash);
-    else
-      mark.emplace(store_.session(session), obstacle_.unit);
-    arena::EventLine& event =
-        waiter ? waiter->event() : store_.event(Table::event_of(obstacle_.unit));
+    waiter.stand_in(hash);
     // A release before this announcement is seen by the try, one after it finds the announcement.
     const uint64_t sequence = arena::prepare_wait(event);
     if (auto ok = check_wait(options.stop); !ok) return ok;
-    if (is_answered(waiter ? waiter->ticket() : kNoTicket)) return {};
+    if (is_answered(waiter.ticket())) return {};
     const int64_t now = base::monotonic_ns();
     if (now >= until) return Code::wait_timeout;
     if (obstacle_.hash != hash) continue;
-    const int64_t look = std::min(until, waiter ? waiter->plan_look(now) : now + kLookNs);
+    const int64_t look = std::min(until, waiter.plan_look(now));
     const int64_t left = time_until(obstacle_.deadline_ns, base::boot_clock_ns()).count();
     const int64_t wake_ns = now + std::clamp<int64_t>(left, 0, look - now);
     const std::stop_callback on_stop(options.stop, [&event] { arena::notify(event); });
@@ -104,7 +83,7 @@ Result<Grant> Leases::acquire(log::LogWriter& writer, std::string_view name,
 Result<std::vector<Grant>> Leases::acquire_all(log::LogWriter& writer,
                                                std::span<const std::string_view> names,
                                                const AcquireOptions& options) {
-  if (auto ok = check_names(store_, names, options); !ok) return ok.error();
+  if (auto ok = check_names(names, options); !ok) return ok.error();
   Result<std::vector<Grant>> answer = Code::lease_held;
   const auto try_all = [&](Ticket ticket) {
     answer =

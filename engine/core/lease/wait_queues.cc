@@ -42,7 +42,7 @@ WaitQueues::WaitQueues(const commit::Store& store, arena::AttachmentRef self,
       lines_(store, owners_),
       session_(session),
       is_leader_(is_leader),
-      uses_lines_(is_leader && lines_.exist()),
+      uses_lines_(is_leader),
       private_event_(uses_lines_ ? nullptr : std::make_shared<arena::EventLine>()),
       event_(uses_lines_ ? &lines_.waiters_[session].event : private_event_.get()) {
   CASBOOK_ASSERT(session < store.sessions());
@@ -274,8 +274,6 @@ void WaitQueues::sweep(const std::string& name, Queue& queue, int64_t now_ns) {
     for (auto& [arrival, member] : queue.members)
       if (member.pooled && !has_entry(queue, member)) withdraw(queue, member);
   publish_first(queue);
-  // A process of release 0.4 does not know the pool, and may have marked the bucket as empty.
-  if (queue.listed != 0 && !lines_.may_have_waiters(queue.hash)) lines_.count_join(0, queue.hash);
   const auto may_reenter = [](const auto& one) { return one.second.terms.identity != 0; };
   if (!visits_all || std::ranges::none_of(queue.members, may_reenter)) return;
   if (Slot slot;

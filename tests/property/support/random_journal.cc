@@ -63,7 +63,7 @@ RandomJournal::RandomJournal(uint64_t seed, uint64_t requests)
       appender_(must(journal::Appender::open(*storage_, kJournalId,
                                              must(journal::shape_of(*core_->mapping)), {},
                                              {.segment_bytes = 1 << 20, .buffers = 1}))) {
-  must(history::activate_archive(storage_->describe()));
+  must(history::ensure_archive(storage_->describe()));
   for (int i = 0; i < 8; ++i)
     accounts_.push_back(book_.open("free " + std::to_string(i), kNoLimits));
   accounts_.push_back(book_.open("limited"));

@@ -20,7 +20,7 @@ class RandomJournal {
  public:
   static constexpr uint64_t kJournalId = 7;
 
-  // The archive is active, and has no files. The ring has only the newest records.
+  // The archive has no files. The ring has only the newest records.
   RandomJournal(uint64_t seed, uint64_t requests);
 
   const SmallBook& book() const { return book_; }

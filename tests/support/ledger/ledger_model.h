@@ -1,7 +1,7 @@
 // The rules of the ledger on plain containers. The model shares no code with the engine.
 //
 // judge() says what a request must answer, and commit() applies that verdict at the position that
-// the book has chosen. No payment ID ever leaves the model's window. A book may end a due hold at
+// the book has chosen. A book may end a due hold at
 // any time, so the model is told of each expiry, and checks that it was not early.
 #pragma once
 
@@ -15,7 +15,6 @@ namespace casbook::test {
 struct ModelTime {
   int64_t elapsed_ns = 0;
   int64_t date_ms = INT64_MAX / 2;  // by which an ID is from the future
-  bool accepts_any_uuid = false;    // as a book with the window `forever` does
 
   // Returns the elapsed time at which a TTL ends that begins now.
   int64_t after(std::chrono::milliseconds ttl) const;

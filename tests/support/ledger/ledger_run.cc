@@ -21,9 +21,7 @@ ModelTime read_model_time_for(const Book& book, const LedgerRequest& request) {
     return ExternalId::parse(transfer.id)->own_time_ms() > now.date_ms;
   };
   if (std::ranges::none_of(request.transfers, is_ahead)) return now;
-  const BookStatus status = book.status();
-  now.date_ms -= std::min<int64_t>(status.clock_ahead.count(), 0);
-  now.accepts_any_uuid = status.window == kWindowForever;
+  now.date_ms -= std::min<int64_t>(book.status().clock_ahead.count(), 0);
   return now;
 }
 
@@ -91,10 +89,7 @@ LedgerOutcome LedgerRun::compare(const Book& book, const LedgerRequestPtr& reque
   ModelVerdict verdict = model_.judge(request, read_model_time_for(book, *request));
   if (before.term() > 1) verdict.ignore_lease_places();  // A resize may have moved them.
   if (!verdict.allows(answer)) {
-    // A new leader refuses the first use of a feature until it has heard from all hosts.
-    const bool awaits_hosts = answer.code == Code::format_older &&
-                              answer.detail.find("needs every host") != std::string::npos;
-    if (is_transient_refusal(answer.code) || awaits_hosts)
+    if (is_transient_refusal(answer.code))
       return {.refusal = Error{.code = answer.code, .detail = answer.detail}};
     return {describe_request(*request) + ": the book answers " + describe_answer(answer) +
             ", but the model " + describe_answer(verdict.answer)};

@@ -44,7 +44,7 @@ bool has_same_content(const ModelPayment& known, const LedgerTransfer& again) {
 
 bool is_id_from_future(const std::string& text, const ModelTime& now) {
   const ExternalId id = *ExternalId::parse(text);
-  if (now.accepts_any_uuid && id.kind() == ExternalId::Kind::uuid) return false;
+  if (id.kind() == ExternalId::Kind::uuid) return false;
   return id.own_time_ms() > now.date_ms + kModelFutureMs;
 }
 

@@ -136,7 +136,7 @@ TEST_F(Attach, WhatIsNoRegularFileAndDoesNotHang) {
 
 TEST_F(Attach, OlderAndNewerFormats) {
   FixedHeader other = header();
-  other.format_version = kFormatVersionOldest - 1;
+  other.format_version = kFormatVersion - 1;
   write_header(other);
   EXPECT_EQ(code(), Code::format_older);
   other.format_version = kFormatVersion + 1;

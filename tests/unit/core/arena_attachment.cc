@@ -161,14 +161,12 @@ TEST_F(SessionTest, GoesOnWhereTheLastOwnerStopped) {
   slot.next.store_relaxed(7);
   slot.open_block.store_relaxed(8);
   slot.claiming_block.store_relaxed(9);
-  slot.waiting_on.store_relaxed(10);
   slot.commits.store_relaxed(11);
   attachment->close_session(session);
   EXPECT_EQ(*attachment->open_session(), session);
   EXPECT_EQ(slot.next.load_relaxed(), 7u);
   EXPECT_EQ(slot.open_block.load_relaxed(), 8u);
   EXPECT_EQ(slot.claiming_block.load_relaxed(), 9u);
-  EXPECT_EQ(slot.waiting_on.load_relaxed(), 0u) << "the new owner waits for nothing";
   EXPECT_EQ(slot.commits.load_relaxed(), 11u);
 }
 

@@ -15,6 +15,7 @@
 
 #include "arena/arena.h"
 #include "arena/available_memory.h"
+#include "arena/event.h"
 #include "arena/huge_pages.h"
 #include "arena/life_lock.h"
 #include "arena/mapping_access.h"
@@ -120,7 +121,7 @@ TEST(Create, GivesEveryRegionItsOwnPages) {
   // The regions of the arena itself are large enough though the request did not say how large.
   EXPECT_GE(header.regions[static_cast<uint32_t>(Region::sessions)].bytes,
             16 * sizeof(SessionSlot));
-  EXPECT_GE(header.regions[static_cast<uint32_t>(Region::events)].bytes, kEventLines * 64);
+  EXPECT_GE(header.regions[static_cast<uint32_t>(Region::events)].bytes, kOwnEvents * 64);
   EXPECT_EQ(header.regions[static_cast<uint32_t>(Region::blocks)].bytes, 25 * kPageBytes);
 }
 

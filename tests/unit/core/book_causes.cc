@@ -117,7 +117,7 @@ TEST_F(Cause, IsEmptyIfThePaymentIsRefusedAsAWhole) {
   EXPECT_FALSE(unguarded.error().posting || unguarded.error().account);
 }
 
-// The answer is kept for the window, the posting only in the record.
+// The answer is kept with the ID, the posting only in the record.
 TEST_F(Cause, IsEmptyOnceTheRecordHasLeftTheRing) {
   const Payment payment = Payment(payment_id(1)).debit(a_, 11).credit(b_, 11);
   ASSERT_EQ(book_.session.pay(payment).error().posting, 0u);

@@ -7,8 +7,9 @@
 
 #include "log/log_reader.h"
 #include "log/payment_words.h"
+#include "support/dated_id.h"
 #include "support/id_table.h"
-#include "unit/support/aging.h"
+#include "support/spilled_book.h"
 #include "workload/random.h"
 
 namespace casbook::book_common_payment_test {
@@ -77,12 +78,12 @@ struct Answers {
   uint32_t extended = 0;
 };
 
-// The same traffic for several windows, in a time that only this test moves.
+// The same traffic through several spills, in a time that only this test moves.
 Answers answers_to_traffic(bool has_short_way) {
   CreateOptions options = small_options();
   options.records = 8192;
   options.payments = 600;
-  SmallBook small(options);
+  SpilledBook small(options);
   const IdTable below(small);
   base::injected_clock.virtual_ns = 1'800'000'000'000'000'000;
   base::tuning.begin_slow = has_short_way ? 0 : 1;  // no payment has 0 accounts
@@ -99,7 +100,10 @@ Answers answers_to_traffic(bool has_short_way) {
   workload::Random random(1);
   Answers answers;
   for (uint64_t i = 0; i < 2000; ++i) {
-    if (i % 100 == 0) pass_window(small.book, small.session);
+    if (i % 100 == 0) {
+      small.spill();
+      step_time(25 * 3'600'000);
+    }
     const uint64_t n = i % 100 != 0 && random.one_in(10) ? i - 1 : i;
     Payment payment(varied_id(n));
     const Amount amount = random.one_in(30) ? INT64_MAX : random.below32(20);
@@ -143,22 +147,6 @@ TEST(CommonPayment, DoesNotReadLedgerBitsOfAHandleAsFlags) {
   a.ledger |= book::kOpened, b.ledger |= book::kOpened;
   EXPECT_EQ(code_of(small.session.pay(Payment(small.fresh_id()).debit(a, 1).credit(b, 1))),
             Code::ledger_mismatch);
-}
-
-TEST(CommonPayment, KeepsAnIdThatIsDatedAheadUntilItsDateHasLeftTheWindow) {
-  CreateOptions options = small_options();
-  options.window = std::chrono::seconds(10);
-  SmallBook small(options);
-  const Account a = small.open_with("a", 5);
-  const auto pay = [&](const PaymentId& id) {
-    return small.session.pay(Payment(id).debit(small.world, 1).credit(a, 1));
-  };
-  const PaymentId ahead = uuid_v7(base::wall_clock_ms() + 59'000, 1), plain = small.fresh_id();
-  ASSERT_TRUE(pay(ahead) && pay(plain));
-  pass_time(small.book, small.session, 40'000);
-  for (int i = 0; i < 2000; ++i) (void)pay(small.fresh_id());
-  EXPECT_FALSE(small.book.lookup(plain));
-  EXPECT_TRUE(must(pay(ahead)).replayed);
 }
 
 // The parameter says whether the payment has an extension.
@@ -231,7 +219,7 @@ TEST_P(CommonPaymentInterrupted, ByTheReleaseOfItsLeaseIsPaidBeforeOrNotAtAll) {
 // With a tick of the book's age due, which is a commit of the same session.
 TEST_P(CommonPaymentInterrupted, ByTheEndOfItsTermNeverCommitsAfterTheSeal) {
   for (int nth = 0;; ++nth) {
-    step_time(tick_ms(small_.book));
+    step_time(book::kTickMs + 1);
     Position opened;
     const auto answer = pay(fresh(), nth, [&] {
       must(small_.book.set_quarantine(true));

@@ -31,8 +31,6 @@ const Fault kFaults[] = {
     {"NoSessions", [](FixedHeader& h) { h.geometry.sessions = 0; }, "sessions is zero"},
     {"MoreSessionsThanDescriptors", [](FixedHeader& h) { h.geometry.sessions = 1000; },
      "a region is too small"},
-    {"NoWindow", [](FixedHeader& h) { h.geometry.window_ms = 0; }, "window is"},
-    {"AnEndlessWindow", [](FixedHeader& h) { h.geometry.window_ms = ~uint64_t{0}; }, "window is"},
     {"OtherBlocks", [](FixedHeader& h) { h.geometry.block_bytes *= 2; }, "the block size"},
     {"MoreBlocks", [](FixedHeader& h) { h.geometry.blocks *= 100; }, "blocks do not fit"},
     {"NoPaymentIds", [](FixedHeader& h) { table(h, CellTable::payments).count = 0; }, "too small"},

@@ -112,7 +112,7 @@ TEST_F(PaymentIds, AUlidAndTheNumberAndUuidOfItsBitsAreDifferent) {
       {ulid(now, 7).value, ExternalId::of_number(high, 7), ExternalId::of_uuid(high, 7)});
 }
 
-// What is promised at creation: that many within the window; of long texts a third.
+// What is promised at creation: that many; of long texts a third.
 TEST_F(PaymentIds, TheTableTakesAsManyAsItWasMadeFor) {
   const int64_t now = base::wall_clock_ms();
   const std::function<PaymentId(uint64_t)> kinds[] = {

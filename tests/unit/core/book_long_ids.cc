@@ -6,8 +6,8 @@
 #include "base/blake2b.h"
 #include "daemon/serving/resize_request.h"
 #include "support/ledger_day.h"
+#include "support/spilled_book.h"
 #include "support/stored_key.h"
-#include "unit/support/aging.h"
 
 namespace casbook::book_long_ids_test {
 namespace {
@@ -130,18 +130,20 @@ TEST_F(LongIds, StayWholeInEveryKindOfRecord) {
   EXPECT_EQ(available(card_), 964);
 }
 
-// The table has 112 cells, so this passes only if the texts of forgotten holds are freed.
-TEST_F(LongIds, OfOpenHoldsOutlastManyThatEnd) {
+// The table has 112 cells, so this passes only if the texts of spilled holds are freed.
+TEST(SpilledLongIds, OfOpenHoldsOutlastManyThatEnd) {
+  SpilledBook small(ledger_options());
+  const Account card = small.open_with("card", 100);
   const std::string open_hold = of_size(128, 'o');
-  must(session.hold(hold_on(open_hold, card_, 1), kHoldForever));
+  must(small.session.hold(hold_on(open_hold, card, 1), kHoldForever));
   for (int i = 0; i < 400; ++i) {
-    if (i % 20 == 0) pass_window(book, session);
+    if (i % 20 == 0) small.spill();
     const std::string id = of_size(100, '-') + std::to_string(i);
-    must(session.hold(hold_on(id, card_, 1), 1h));
-    const std::vector<HoldInfo> holds = must(book.holds(card_));
+    must(small.session.hold(hold_on(id, card, 1), 1h));
+    const std::vector<HoldInfo> holds = must(small.book.holds(card));
     ASSERT_EQ(holds.at(0).id.value.text(), open_hold) << i;
     ASSERT_EQ(holds.at(1).id.value.text(), id);
-    must(session.void_hold(payment_id(id)));
+    must(small.session.void_hold(payment_id(id)));
   }
 }
 

@@ -3,11 +3,11 @@
 // that cannot fail is seen too.
 #include <gtest/gtest.h>
 
+#include "support/dated_id.h"
 #include "support/id_table.h"
 #include "support/lanes.h"
 #include "support/schedule.h"
-#include "support/small_book.h"
-#include "unit/support/aging.h"
+#include "support/spilled_book.h"
 #include "unit/support/interruption.h"
 
 namespace casbook::book_mutants_test {
@@ -17,15 +17,14 @@ using namespace test_support;
 using base::FaultPoint;
 using base::Mutant;
 
-constexpr int64_t kMinute = 60'000;
 constexpr uint64_t kHome = 5;
 constexpr int kInBucket = commit::kIdEntriesMax;
 constexpr uint32_t kWide = 5;  // accounts
 
-class Scenario {
+template <class TestBook>
+class ScenarioIn {
  public:
-  explicit Scenario(Mutant mutant, std::chrono::milliseconds window = std::chrono::seconds(10))
-      : book(options(window)) {
+  explicit ScenarioIn(Mutant mutant) : book(options()) {
     base::probes.mutant = mutant;
     begin_slow({kWide});
   }
@@ -58,29 +57,27 @@ class Scenario {
   void fill_table(Session& session) {
     for (int i = 0; i < 700; ++i) (void)session.pay(narrow(payment_id(++ids_)));
   }
-  // Past the end of every entry made until now.
-  void pass_the_window() { test_support::pass_window(book.book, clock_); }
 
-  static CreateOptions options(std::chrono::milliseconds window) {
+  static CreateOptions options() {
     CreateOptions options = small_options();
     options.payments = 1;  // 32 buckets
-    options.window = window;
     options.records = 4096;
     return options;
   }
 
-  SmallBook book;
-  Session other = must(book.book.open_session());
+  TestBook book;
+  Session other = must(book.book.open_session(Level::memory));
   Account a = book.open("a");
   Account others[3] = {book.open("b"), book.open("c"), book.open("d")};
   IdTable below{book};
 
  private:
-  Session clock_ = must(book.book.open_session());
   uint64_t ids_ = 0;
 };
+using Scenario = ScenarioIn<SmallBook>;
+using SpillScenario = ScenarioIn<SpilledBook>;
 
-bool evicts_only_the_expired(Mutant mutant) {
+bool evicts_only_the_spilled(Mutant mutant) {
   Scenario s(mutant);
   // Of eight: where the table's hash puts one, nothing may want its place.
   constexpr uint64_t kFirst = 777'777, kCount = 8;
@@ -102,7 +99,7 @@ bool looks_past_a_full_bucket(Mutant mutant) {
 
 // OVER(home) stands high enough already, so neither of the two below writes home for it: only the
 // guard tells them of one another.
-PaymentId id_past_home(Scenario& s) {
+PaymentId id_past_home(SpillScenario& s) {
   s.fill_home();
   const PaymentId late = s.dated_at_home(base::wall_clock_ms() + 59'000);
   EXPECT_EQ(s.pay(s.narrow(late)), kDone);
@@ -112,11 +109,11 @@ PaymentId id_past_home(Scenario& s) {
 
 // One finds home full and goes on; while it sleeps home gets room, and the other takes that.
 bool guards_the_home(Mutant mutant) {
-  Scenario s(mutant);
+  SpillScenario s(mutant);
   const Payment payment = s.wide(id_past_home(s));
   bool first = false;
   Interruption sleep(FaultPoint::payment_planned, [&] {
-    s.pass_the_window();
+    s.book.spill();
     first = s.executes(s.other, payment);
     EXPECT_EQ(s.below.find(payment.id()), kHome);
   });
@@ -129,47 +126,23 @@ bool guards_the_home(Mutant mutant) {
 // The id that went past is dated later than any that stands in home, whose eviction raises GONE
 // too.
 bool clears_over_into_gone(Mutant mutant) {
-  Scenario s(mutant);
+  SpillScenario s(mutant);
   s.fill_home();
   step_time(5000);
   const PaymentId past = s.dated_at_home(base::wall_clock_ms() + 59'000);
   EXPECT_EQ(s.pay(s.narrow(past)), kDone);
   EXPECT_NE(s.below.find(past), kHome);
-  for (int i = 0; i < 4; ++i) s.pass_the_window();
+  s.book.spill();
   EXPECT_EQ(s.pay(s.narrow(s.number_at_home())), kDone);
   EXPECT_EQ(s.below.over(kHome), 0u);
   return s.below.gone(kHome) >= static_cast<uint64_t>(past.value.own_time_ms());
 }
 
-// The wall clock is a day ahead for a moment.
-bool evicts_by_age(Mutant mutant) {
-  Scenario s(mutant, std::chrono::hours(24));
-  const PaymentId id = s.number_at_home();
-  EXPECT_EQ(s.pay(s.narrow(id)), kDone);
-  step_wall_clock(25 * 60 * kMinute);
-  for (int i = 0; i <= kInBucket; ++i) EXPECT_EQ(s.pay(s.narrow(s.number_at_home())), kDone);
-  step_wall_clock(-25 * 60 * kMinute);
-  return !s.executes(s.book.session, s.narrow(id));
-}
-
-// A payer sleeps before any of its accesses; meanwhile its id is executed, expires and is evicted.
-// In the slow lane: in the fast one its accounts, read before, give it away.
-bool compares_with_the_evicted(Mutant mutant) {
+bool compares_with_the_lost(Mutant mutant) {
   Scenario s(mutant);
-  for (uint64_t nth = 1; nth < 500; ++nth) {
-    if (nth > 1) s.expect_slow(nth - 1);
-    const Payment payment = s.wide(s.dated_at_home(base::wall_clock_ms()));
-    bool first = false;
-    Interruption sleep(nth, [&] {
-      base::probes.access = nullptr;
-      first = s.executes(s.other, payment);
-      s.pass_the_window();
-      for (int i = 0; i <= kInBucket; ++i) (void)s.other.pay(s.narrow(s.number_at_home()));
-    });
-    if (s.executes(s.book.session, payment) && first) return false;
-    s.pass_the_window();
-  }
-  return true;
+  const PaymentId id = s.dated_at_home(base::wall_clock_ms());
+  s.below.mark_as_lost(id);
+  return !s.executes(s.book.session, s.narrow(id));
 }
 
 bool commits_under_its_guard(Mutant mutant) {
@@ -232,10 +205,9 @@ INSTANTIATE_TEST_SUITE_P(
     OfBookAndLease, Mutants,
     testing::Values(Case{Mutant::ids_home_unguarded, guards_the_home},
                     Case{Mutant::ids_over_cleared_plain, clears_over_into_gone},
-                    Case{Mutant::ids_clock_evicts, evicts_by_age},
                     Case{Mutant::ids_over_ignored, looks_past_a_full_bucket},
-                    Case{Mutant::ids_evict_unexpired, evicts_only_the_expired},
-                    Case{Mutant::ids_gone_unseen, compares_with_the_evicted},
+                    Case{Mutant::ids_evict_unspilled, evicts_only_the_spilled},
+                    Case{Mutant::ids_gone_unseen, compares_with_the_lost},
                     Case{Mutant::guard_skipped, commits_under_its_guard},
                     Case{Mutant::renew_expired, renews_only_what_lives},
                     Case{Mutant::release_without_token, releases_only_by_token},

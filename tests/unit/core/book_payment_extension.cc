@@ -1,10 +1,9 @@
-// The extension of a payment record: its link to the record, its checksum, and earlier formats.
+// The extension of a payment record: its link to the record, and its checksum.
 #include <functional>
 #include <map>
 
 #include <gmock/gmock.h>
 
-#include "arena/header.h"
 #include "log/log_reader.h"
 #include "support/id_table.h"
 
@@ -100,29 +99,6 @@ TEST_F(Extension, DoesNotReduceTheRingsConfiguredCapacity) {
     const size_t oldest = positions.size() - std::min<size_t>(positions.size(), roomy().records);
     ASSERT_LE(log::log_floor(below_.store), positions[oldest].lsn()) << i;
   }
-}
-
-// Processes of release 0.2 may be attached to such a book.
-TEST_F(Extension, AndLongIdsAreNotUsedInFormat8) {
-  auto& header = *reinterpret_cast<arena::FixedHeader*>(
-      reinterpret_cast<std::byte*>(&below_.store.control()) - arena::kControlOffset);
-  header.format_version = 8;
-  header.checksum = arena::checksum_of(header);
-  Book former = attach();
-  Session other = must(former.open_session());
-  EXPECT_FALSE(commit::is_payment(reference_at(pay(other, 'x'))));
-  const Payment payment =
-      Payment(payment_id(std::string(41, 'x'))).debit(world, 1).credit(shop_, 1);
-  EXPECT_THAT(other.pay(payment).error().message(),
-              testing::EndsWith("need a book of format 9: run casbook upgrade"));
-  EXPECT_EQ(code_of(other.pay_linked({&payment, 1})), Code::format_older);
-  EXPECT_EQ(available(shop_), 2);
-  const Payment named = Payment(fresh_id()).debit(world, 1).credit(shop_, 1).user("till");
-  const Payment held = Payment(fresh_id()).debit(world, 1).user("till");
-  must(other.pay(named));
-  must(other.hold(held, kHoldForever));
-  must(other.void_hold(held.id(), {}, "till"));
-  for (const HistoryLine& line : must(former.history(world))) EXPECT_EQ(line.payment.user(), "");
 }
 
 }  // namespace

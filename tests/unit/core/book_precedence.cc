@@ -5,9 +5,9 @@
 
 #include <gtest/gtest.h>
 
+#include "support/dated_id.h"
 #include "support/id_table.h"
 #include "support/small_book.h"
-#include "unit/support/aging.h"
 
 namespace casbook::book_precedence_test {
 namespace {
@@ -51,6 +51,7 @@ constexpr Rule kOrder[] = {
 class Precedence : public testing::Test {
  protected:
   Precedence() {
+    IdTable(book_).mark_as_lost(lost_);
     must(book_.session.close_account(closed_));
     must(pay(Payment(payment_id(7)).debit(world_, 1).credit(rich_, 1)));
     must(pay(Payment(book_.fresh_id()).debit(source_, kMost).credit(vault_, kMost)));
@@ -69,8 +70,8 @@ class Precedence : public testing::Test {
 
   PaymentId id_for(const Request& request) {
     const int64_t now = base::wall_clock_ms();
-    if (request.too_old) return evicted_;
-    if (request.from_future) return uuid_v7(now + 3'600'000, 1);
+    if (request.too_old) return lost_;
+    if (request.from_future) return ulid(now + 3'600'000, 1);
     return request.conflicting ? payment_id(7) : payment_id(++ids_);
   }
 
@@ -93,7 +94,7 @@ class Precedence : public testing::Test {
     return payment;
   }
 
-  void fill_the_window() {
+  void fill_the_table() {
     for (int i = 0; i < 1000; ++i)
       (void)pay(
           Payment(payment_id(10'000 + static_cast<uint64_t>(i))).debit(world_, 1).credit(rich_, 1));
@@ -126,7 +127,7 @@ class Precedence : public testing::Test {
   Account vault_ = book_.open("vault", kNoLimits), source_ = book_.open("source", kNoLimits);
   Account low_, full_;
   Lease superseded_, missing_;
-  PaymentId evicted_ = evicted_id(book_, world_, book_.open("old"));
+  const PaymentId lost_ = uuid_v7(base::wall_clock_ms() - 3'600'000, 1);
   uint64_t ids_ = 100;
 };
 
@@ -170,15 +171,15 @@ TEST_F(Precedence, AnAnswerUnderTheIdComesBeforeEverythingOfTheBook) {
   const Payment payment = Payment(id).debit(low_, 10).credit(rich_, 10);
   must(pay(payment));
   must(book_.session.close_account(low_));
-  // Closed, empty, its guard stale, and by now too old; but answered.
+  // Closed, empty, and its guard stale; but answered.
   EXPECT_TRUE(must(pay(Payment(payment).guard(missing_))).replayed);
-  pass_window(book_.book, book_.session);
+  step_time(48 * 3'600'000);
   EXPECT_TRUE(must(pay(Payment(payment).guard(superseded_))).replayed);
   EXPECT_EQ(code_of(pay(Payment(payment).code(1))), Code::payment_conflict);
 }
 
-TEST_F(Precedence, AFullWindowIsAnsweredAfterAllThatThePaymentIsRefusedFor) {
-  fill_the_window();
+TEST_F(Precedence, AFullTableIsAnsweredAfterAllThatThePaymentIsRefusedFor) {
+  fill_the_table();
   const auto expect_full = [&](const Request& request, Code code) {
     // Some chains have room still: what counts is that no other answer is given by a full one.
     int full = 0;

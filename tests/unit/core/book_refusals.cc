@@ -4,9 +4,9 @@
 
 #include <gtest/gtest.h>
 
+#include "support/dated_id.h"
 #include "support/id_table.h"
 #include "support/small_book.h"
-#include "unit/support/aging.h"
 #include "unit/support/interruption.h"
 
 namespace casbook::book_refusals_test {
@@ -107,8 +107,9 @@ TEST_F(Refusals, BookClosedForEverythingThatCommits) {
 }
 
 TEST_F(Refusals, PaymentTooOld) {
-  const PaymentId evicted = evicted_id(book_, book_.world, b_);
-  const auto too_old = pay(from_a(10, evicted));
+  const PaymentId lost = uuid_v7(base::wall_clock_ms(), 1);
+  IdTable(book_).mark_as_lost(lost);
+  const auto too_old = pay(from_a(10, lost));
   ASSERT_EQ(code_of(too_old), Code::payment_too_old);
   EXPECT_FALSE(too_old.error().is_recorded());
   EXPECT_TRUE(too_old.error().is_final());
@@ -123,7 +124,7 @@ TEST_F(Refusals, AnOldDateAloneIsNone) {
 
 TEST_F(Refusals, PaymentFromFuture) {
   const int64_t now = base::wall_clock_ms();
-  expect_unrecorded(from_a(10, uuid_v7(now + 70'000, 1)), Code::payment_from_future,
+  expect_unrecorded(from_a(10, ulid(now + 70'000, 2)), Code::payment_from_future,
                     [] { step_wall_clock(20'000); });
   EXPECT_EQ(code_of(pay(from_a(10, ulid(now + 90'000, 1)))), Code::payment_from_future);
   EXPECT_EQ(code_of(pay(from_a(10, ulid(now + 75'000, 1)))), kDone);

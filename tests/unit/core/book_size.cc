@@ -18,7 +18,7 @@ TEST(BookSize, IsAtMost200BytesForEachPaymentId) {
             200 * kPayments);
 }
 
-// With a sixth more, for ids that stay longer than the window. An id is refused where eight buckets
+// With a sixth more, as a margin. An id is refused where eight buckets
 // are full.
 TEST(BookSize, HoldsItsConfiguredNumberOfIdsInAnyNumericPattern) {
   constexpr uint64_t kPayments = 60'000;

@@ -48,7 +48,7 @@ class ClockJumps : public testing::TestWithParam<Jump> {
 };
 
 // At each step of a payment the clock jumps and jumps back, or stays there. The payment happens
-// once, or is refused as too old or from the future, and the same id never pays twice.
+// once, or is refused as being from the future, and the same id never pays twice.
 TEST_P(ClockJumps, InTheMiddleOfAPaymentItIsPaidAtMostOnce) {
   uint64_t number = 0;
   Amount moved = 0;
@@ -73,8 +73,7 @@ TEST_P(ClockJumps, InTheMiddleOfAPaymentItIsPaidAtMostOnce) {
         ASSERT_EQ(now_moved, moved + 1) << "paid twice, or never";
       }
       for (const Code code : {code_of(first), code_of(again)})
-        ASSERT_TRUE(code == kDone || code == Code::payment_too_old ||
-                    code == Code::payment_from_future)
+        ASSERT_TRUE(code == kDone || code == Code::payment_from_future)
             << code_name(code);
       moved = now_moved;
     }

@@ -132,7 +132,6 @@ TEST(CallBytes, KeepEveryFormOfAnId) {
     const ExternalId carried = carry(Payment({id})).id().value;
     EXPECT_TRUE(base::is_same_text(carried, id));
     EXPECT_EQ(carried.long_text(), id.long_text());
-    EXPECT_TRUE(base::is_same_text(base::OlderIds::sent(carried), base::OlderIds::sent(id)));
   }
 }
 

@@ -6,7 +6,6 @@
 #include "daemon/serving/resize_request.h"
 #include "support/lease_book.h"
 #include "support/lease_kinds.h"
-#include "support/places.h"
 
 namespace casbook::lease_listing_test {
 namespace {
@@ -116,26 +115,6 @@ TEST_F(LeaseListing, ReusedDescriptorsDoNotMakeAHolderLookDead) {
     require(code_of(session.try_acquire("a")) == Code::lease_held, "taken from the living");
   });
   EXPECT_TRUE(host.succeeded());
-}
-
-TEST_F(LeaseListing, Format7SupportsWaitersAndRefusesNewerFeatures) {
-  const std::string unpack = "gzip -dc " + project_path("tests/stored/casbook.older.gz") + " > " +
-                             small_.directory.path() + "/casbook.older";
-  ASSERT_EQ(std::system(unpack.c_str()), 0);
-  Book book = must(Book::attach("older", small_.directory.path()));
-  Session session = must(book.open_session()), other = must(book.open_session());
-  for (const Error& refusal :
-       {session.try_acquire("a", {.ttl = kNoEnd}).error(),
-        session.try_acquire("a", {.permits = 2}).error(),
-        session.try_acquire("a", {.value = "v"}).error(), session.revoke("a").error(),
-        session.change_leases([](LeaseStep&) {}).error()})
-    EXPECT_THAT(refusal.detail, HasSubstr("casbook upgrade"));
-  LeaseHandle handle = must(LeaseHandle::acquire(session, "a", {.ttl = kLong}));
-  Waiting waiter = std::async(std::launch::async,
-                              [&] { return other.wait_acquire("a", {.ttl = kLong}, kPatient); });
-  EXPECT_TRUE(await([&] { return must(book.lease("a")).waiters == 1; }));
-  must(handle.release());
-  granted(waiter);
 }
 
 }  // namespace

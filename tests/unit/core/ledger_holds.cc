@@ -6,7 +6,6 @@
 #include "support/id_table.h"
 #include "support/lanes.h"
 #include "support/ledger_day.h"
-#include "unit/support/aging.h"
 #include "unit/support/interruption.h"
 
 namespace casbook::ledger_holds_test {
@@ -33,6 +32,12 @@ class Holds : public testing::Test, protected SmallBook {
   std::pair<Amount, Amount> on_card() const {
     const Balance balance = must(book.balance(card_));
     return {balance.available, balance.held};
+  }
+  // A payment ticks even if it is refused.
+  void tick() {
+    step_time(book::kTickMs + 1);
+    const Account nobody{UINT32_MAX - 1, 0}, no_other{UINT32_MAX - 2, 0};
+    (void)session.pay(Payment(fresh_id()).debit(nobody, 1).credit(no_other, 1));
   }
   HoldState state_of(std::string_view id) const { return must(book.hold(payment_id(id))).state; }
   std::string listed(std::optional<Account> account) const {
@@ -117,15 +122,10 @@ TEST_F(Holds, EndOnce) {
   EXPECT_THAT(on_card(), Pair(90, 0));
 }
 
-TEST_F(Holds, OutliveTheWindowOfTheirIdsInAnyForm) {
+TEST_F(Holds, AreFoundUnderAnyFormOfTheirIds) {
   const char* const id = "6F9619FF-8B86-4011-B42D-00C04FC964FF";
   const char* const same = "6f9619ff8b864011b42d00c04fc964ff";
   const Position placed = must(place(id, 70, kHoldForever)).position;
-  pass_window(book, session);
-  for (int i = 0; i < 5000 && book.lookup(payment_id(id)); ++i)
-    (void)session.pay(Payment(fresh_id()).debit(world, 1).credit(shop_, 1));
-  ASSERT_FALSE(book.lookup(payment_id(id)));
-  pass_window(book, session);
   EXPECT_EQ(must(place(same, 70, kHoldForever)).position, placed);
   must(capture(same, "c", 70));
   EXPECT_EQ(code_of(capture(id, "d", 70)), Code::hold_ended);
@@ -162,15 +162,15 @@ TEST_F(Holds, AreShownAsDueOnlyAfterADurableTick) {
   const IdTable below(*this);
   log::set_journal(below.store, {1, 1});
   const auto remaining = [&] { return must(book.hold(payment_id("a"))).remaining.value(); };
-  pass_time(book, session, 0);
+  tick();
   log::publish_durable(below.store, book.position());
   step_time(2 * kHourMs);
   EXPECT_EQ(remaining(), 1ms);
-  pass_time(book, session, 0);
+  tick();
   EXPECT_EQ(must(book.holds()).at(0).remaining, 1ms) << "the tick is only in memory";
   log::publish_durable(below.store, book.position());
   EXPECT_LT(remaining(), 0ms);
-  pass_time(book, session, 0);
+  tick();
   EXPECT_LT(remaining(), 0ms) << "a newer tick that is not durable yet takes nothing back";
   log::set_journal(below.store, {});
 }
@@ -260,7 +260,7 @@ TEST_F(Holds, AreListedOldestFirstAndAppearInHistory) {
                                  "capture 5 -20", "hold_void 10 -10"));
 }
 
-TEST_F(Holds, FillTheirTableAndAreEvictedOneWindowAfterTheyEnd) {
+TEST_F(Holds, FillTheirTableAndStayThereWithoutADaemon) {
   const auto fill = [&] {
     uint64_t count = 0;
     Code code{};
@@ -275,8 +275,9 @@ TEST_F(Holds, FillTheirTableAndAreEvictedOneWindowAfterTheyEnd) {
   step_time(2 * kHourMs);
   EXPECT_EQ(must(session.expire_holds()), count);
   EXPECT_EQ(book.status().holds_used, count + 1);
-  pass_window(book, session);
-  EXPECT_GE(fill() + 1, book.status().holds_max);
+  step_time(1000 * kHourMs);
+  tick();
+  EXPECT_EQ(book.status().holds_used, count + 1);
   EXPECT_EQ(state_of("open"), HoldState::open);
 }
 

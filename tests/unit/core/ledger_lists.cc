@@ -3,7 +3,7 @@
 
 #include "support/id_table.h"
 #include "support/ledger_day.h"
-#include "unit/support/aging.h"
+#include "support/spilled_book.h"
 #include "unit/support/interruption.h"
 
 namespace casbook::ledger_lists_test {
@@ -100,18 +100,19 @@ TEST_F(Lists, Take64PostingsWithTheLongestIds) {
     EXPECT_EQ(available(payment.postings()[1].account), payment.postings()[1].amount);
 }
 
-TEST_F(Lists, KeepIdsThatShareABucketAlsoWhereOthersAreEvicted) {
-  const IdTable below(*this);
+TEST(SpilledLists, KeepIdsThatShareABucketAlsoWhereOthersAreEvicted) {
+  SpilledBook small(ledger_options());
+  const IdTable below(small);
   for (int round = 0; round < 3; ++round) {
     std::vector<Payment> list;
     while (list.size() < 12)
-      if (const PaymentId id = fresh_id(); below.bucket(id, 0) == 5)
-        list.push_back(Payment(id).debit(a_, 1).credit(b_, 1));
-    must(pay(list));
-    for (const Payment& payment : list) EXPECT_TRUE(must(session.pay(payment)).replayed);
-    pass_window(book, session);
+      if (const PaymentId id = small.fresh_id(); below.bucket(id, 0) == 5)
+        list.push_back(small.sale(id, 1));
+    must(small.session.pay_linked(list));
+    for (const Payment& payment : list) EXPECT_TRUE(must(small.session.pay(payment)).replayed);
+    small.spill();
   }
-  EXPECT_EQ(available(b_), 36);
+  EXPECT_EQ(small.available(small.shop), 36);
 }
 
 TEST_F(Lists, AreNotStarvedByPaymentsOnTheirAccounts) {

@@ -1,5 +1,4 @@
 // Tests linked payments that include holds, the steps of holds, and refunds.
-#include "unit/support/aging.h"
 #include "unit/support/card_book.h"
 
 namespace casbook::ledger_mixed_lists_test {
@@ -91,19 +90,6 @@ TEST_F(MixedLists, KeepTheListOfOpenHoldsIntactWhicheverNeighboursEnd) {
     ASSERT_EQ(list_holds(), expected + newest);
     for (const HoldInfo& open : must(book.holds(card_))) must(session.void_hold(open.id));
   }
-}
-
-TEST_F(MixedLists, AreNotExecutedAgainWhileOneOfTheirHoldsIsOpen) {
-  const std::vector<PaymentRequest> list{
-      transfer("fee", card_, shop_, 2), PaymentRequest::hold(hold_on("h", card_, 5), kHoldForever)};
-  must(link(list));
-  pass_window(book, session);
-  while (book.lookup(payment_id("fee")) || book.lookup(payment_id("h"))) {
-    if (!session.pay(Payment(fresh_id()).debit(world, 1).credit(shop_, 1)))
-      pass_window(book, session);
-  }
-  EXPECT_EQ(code_of(link(list)), Code::payment_conflict);
-  EXPECT_EQ(funds(), "93/5");
 }
 
 // The size is judged by the request alone, so the largest list that is accepted must also commit.

@@ -2,7 +2,6 @@
 #include <gmock/gmock.h>
 
 #include "support/ledger_day.h"
-#include "unit/support/aging.h"
 #include "unit/support/interruption.h"
 
 namespace casbook::ledger_refunds_test {
@@ -75,7 +74,7 @@ TEST_F(Refunds, NameWhatIsWrongAndCountOnlyWhatWasPaid) {
   EXPECT_EQ(must(book.refunded(sale_))[0], 1);
 }
 
-TEST_F(Refunds, StayLimitedAfterTheOriginalLeavesTheRingAndTheWindow) {
+TEST_F(Refunds, StayLimitedAfterTheOriginalLeavesTheRing) {
   must(refund("r1", {sale_.id, 30}));
   lap_the_ring();
   EXPECT_TRUE(must(refund("r1", {sale_.id, 30})).replayed);
@@ -86,11 +85,6 @@ TEST_F(Refunds, StayLimitedAfterTheOriginalLeavesTheRingAndTheWindow) {
   for (const PaymentInfo& wrong : {larger, moved})
     EXPECT_THAT(refund("r2", {sale_.id, 60, wrong}).error().detail, HasSubstr("original"));
   must(refund("r2", {sale_.id, 10, sale_}));
-  pass_window(book, session);
-  for (int i = 0; i < 5000 && book.lookup(sale_.id); ++i)
-    (void)session.pay(Payment(fresh_id()).debit(world_usd, 1).credit(shop_, 1));
-  pass_window(book, session);
-  EXPECT_EQ(code_of(refund("r3", {sale_.id, 1})), Code::payment_missing);
   EXPECT_EQ(code_of(refund("r3", {sale_.id, 41, sale_})), Code::refund_exceeded);
   must(refund("r3", {.of = sale_.id, .original = sale_}));
   EXPECT_EQ(available(buyer_), 100);

@@ -9,7 +9,6 @@
 
 #include "base/limits.h"
 #include "support/small_book.h"
-#include "unit/support/aging.h"
 
 namespace casbook::limits_test {
 namespace {
@@ -21,7 +20,6 @@ using testing::HasSubstr;
 CreateOptions tiny(uint64_t payments = 1) {
   return {.accounts = 4,
           .payments = payments,
-          .window = std::chrono::seconds(1),
           .leases = 1,
           .ledgers = 2,
           .sessions = 2,
@@ -96,7 +94,7 @@ TEST_F(Limits, ReEntriesOfALease) {
   EXPECT_EQ(must(small_.session.try_acquire("lease", options)).count, kLeaseCountMax);
 }
 
-TEST_F(LimitsOfIds, PaymentIdsOfTheWindow) {
+TEST_F(LimitsOfIds, PaymentIdsWithoutADaemon) {
   PaymentId refused{};
   fill(
       [&](int) {
@@ -107,9 +105,6 @@ TEST_F(LimitsOfIds, PaymentIdsOfTheWindow) {
   const Amount before = small_.available(a_);
   EXPECT_EQ(code_of(small_.session.pay(payment(refused))), Code::payment_window_full);
   EXPECT_EQ(small_.available(a_), before);
-  pass_window(small_.book, small_.session);
-  EXPECT_EQ(code_of(small_.session.pay(payment(refused))), kDone) << "not for ever";
-  EXPECT_EQ(small_.available(a_), before + 1);
 }
 
 TEST_F(Limits, RecordsThatAFollowerHolds) {

@@ -3,8 +3,6 @@
 
 #include <casbook/slots.h>
 
-#include "arena/arena.h"
-#include "arena/header.h"
 #include "daemon/serving/resize_request.h"
 #include "support/small_book.h"
 
@@ -134,25 +132,6 @@ TEST_F(OrdinaryValues, ADigestNamesNoAccount) {
   const AccountId digest{text_id(kCustomer).canonical()};
   EXPECT_EQ(code_of(book.find_account(digest)), Code::account_missing);
   EXPECT_EQ(code_of(session.open_account(digest, {.ledger = "EUR"})), Code::bad_argument);
-}
-
-// Processes of release 0.3 may be attached to a book of format 9.
-TEST_F(OrdinaryValues, NeedAnUpgradeFromFormat9) {
-  const auto file = must(arena::attach(directory.path(), "book", arena::Access::read_write));
-  auto& header = *reinterpret_cast<arena::FixedHeader*>(
-      reinterpret_cast<std::byte*>(&file->control()) - arena::kControlOffset);
-  header.format_version = 9;
-  header.checksum = arena::checksum_of(header);
-  Book former = attach();
-  Session old = must(former.open_session());
-  EXPECT_THAT(old.pay(sale("sale")).error().message(), testing::HasSubstr("format 10"));
-  EXPECT_EQ(code_of(old.hold(Payment(fresh_id()).debit(alice, 0), 1h)), Code::format_older);
-  EXPECT_EQ(code_of(old.open_account(account_id(kCustomer), {.ledger = "EUR"})),
-            Code::format_older);
-  must(old.pay(Payment(payment_id(kCustomer)).debit(alice, 1).credit(shop, 1)));
-  EXPECT_EQ(must(daemon::upgrade(directory.path(), "book")).old_format, 9u);
-  Book upgraded = attach();
-  EXPECT_EQ(code_of(must(upgraded.open_session()).pay(sale("sale"))), kDone);
 }
 
 }  // namespace

@@ -119,7 +119,6 @@ TEST(ResultStorage, CopiesATypeThatIsMadeFromItsOwnResult) {
   EXPECT_EQ(second->pages, 2);
 }
 
-// Release 0.1 allowed this.
 TEST(ResultStorage, InitialisesASuccessAtCompileTime) {
   static constinit Result<void> success;
   EXPECT_TRUE(success);

@@ -93,7 +93,7 @@ Result<LeaseView> RemoteStep::read(std::string_view name) {
 void RemoteStep::grant(std::string_view name, std::string_view value,
                        std::chrono::milliseconds ttl) {
   const AcquireOptions options{.ttl = ttl, .detached = true, .value = std::string(value)};
-  accept(lease::check_request(core_->store, name, options));
+  accept(lease::check_request(name, options));
   StepRead* const opened = open_exclusive(name);
   if (!opened) return;
   opened->view = {.held = true,
@@ -107,7 +107,7 @@ void RemoteStep::grant(std::string_view name, std::string_view value,
 }
 
 void RemoteStep::set_deadline(std::string_view name, std::chrono::milliseconds ttl) {
-  accept(lease::check_ttl(core_->store, ttl));
+  accept(lease::check_ttl(ttl));
   StepRead* const opened = open_exclusive(name);
   if (opened && !opened->view.held) accept(lease::missing_in_step(name));
   if (!opened || !failure_) return;

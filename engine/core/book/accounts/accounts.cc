@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "base/error.h"
 #include "base/hash.h"
 #include "base/quote.h"
 #include "book/accounts/account_cells.h"
@@ -22,9 +23,7 @@ namespace {
 
 constexpr uint64_t kFrozenMask = kDebitsFrozen | kCreditsFrozen;
 
-Error bad_argument(std::string detail) {
-  return {Code::bad_argument, false, 0, 0, std::move(detail)};
-}
+using base::bad_argument;
 
 uint64_t pack_ledger(uint32_t scale, size_t name_bytes) {
   return 1 | uint64_t{scale} << 8 | uint64_t{name_bytes} << 16;

@@ -43,7 +43,7 @@ enum HoldWord : uint32_t {
   kTickOrigin = 3,
   kDurableAge = 4,
   kScopesBegun = 5,  // see has_scoped_id()
-  kSpillBegun = 6,  // this one and the next: see spill_state.h
+  kSpillBegun = 6,   // this one and the next: see spill_state.h
   kSpilled = 7,
   kReuseHorizon = 10,  // see PaymentIds::reuse_horizon(); words 8 and 9 belong to migration/
   kDoublings = arena::kDoublingsWord,

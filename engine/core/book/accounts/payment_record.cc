@@ -228,7 +228,7 @@ class PaymentReader {
     }
   }
 
-  // Release 0.3 did not mark the posting to the transit account.
+  // A stored record may not mark the posting to the transit account.
   void complete_half(PaymentInfo& info) const {
     for (uint32_t i = 0; i < info.posting_count; ++i)
       if (tables_.is_transit(info.postings[i].account.index))

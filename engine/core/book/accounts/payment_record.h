@@ -16,12 +16,12 @@
 //        .. of a payment across groups, its counterparty: kind | bytes << 8 | group << 16 |
 //           a bit for each remote posting << 24 | the number of details << 32, and its words; then
 //           the three numbers of CrossingNote, its details, and the ID of each remote posting's
-//           account, or one zero if that is the counterparty. Release 0.3 wrote no bits or details
+//           account, or one zero if that is the counterparty. Bits and details may be absent
 //        .. the reference, with 1 to 8 zeros that fill its last word
 //        .. the name of the user, filled up with zeros
 //        .. of a hold and of its change the TTL, in ms
 //
-// Only what release 0.2 cannot do has terms. Without them, the effect on a hold follows from the
+// Terms are noted only where needs_terms(). Without them, the effect on a hold follows from the
 // record's changes.
 //
 // The notes of a list are the number of its payments, then the notes of each. If a payment has the
@@ -45,7 +45,7 @@ struct Relation {
   PaymentKind kind = PaymentKind::payment;
   PaymentId related{};
   int64_t term = 0;  // the TTL of a hold, or the amount of a refund or a change
-  // These two are 0 for all that release 0.2 could do.
+  // These two are 0 in a record without terms.
   uint64_t flags = 0;
   int64_t new_ttl_ms = 0;
 };
@@ -91,7 +91,7 @@ struct NoteContext {
   const CrossingNote* crossing = nullptr;
   uint64_t original_lsn = 0;
 };
-// Returns whether release 0.2 lacks such a request, so that its record needs the words of terms.
+// Returns whether the record of such a request needs the words of terms.
 bool needs_terms(const PaymentTerms& terms, bool is_in_list);
 void note_payment(commit::WriteSet& set, const Payment& payment, const PaymentContent& content,
                   uint8_t answer, const NoteContext& context = {});
@@ -114,7 +114,7 @@ bool has_noted_terms(const log::Record& record);
 const log::Change* find_change(const log::Record& record, Unit unit, uint32_t word);
 
 // The posting whose account a recorded refusal was for: the record names that account more often
-// than any other. None: it does not tell (one of an older release).
+// than any other. None: it does not tell.
 std::optional<uint32_t> refused_posting(const Tables& tables, const log::Record& record,
                                         const PaymentInfo& info);
 

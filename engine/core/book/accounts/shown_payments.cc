@@ -22,7 +22,7 @@ bool hide_internal_hold(PaymentInfo& payment) {
   if (!is_transfer(payment.kind)) return false;
   if (payment.kind == PaymentKind::capture && payment.related != payment.id) return true;
   payment.hold = {};
-  if (payment.kind == PaymentKind::capture) {  // as release 0.2 has recorded it
+  if (payment.kind == PaymentKind::capture) {  // as a stored record may have it
     payment.kind = PaymentKind::payment;
     payment.related = {};
   }

@@ -77,7 +77,7 @@ class SlotCheck {
   // Returns the entries with which a payment of that slot competes for its ID.
   IdScope scope_of(PayerSlot slot) const {
     return slot && is_placed() ? IdScope{*slot, head_.placed, IdScope::kOwn | IdScope::kOlder}
-                                : kAnyId;
+                               : kAnyId;
   }
   // Marks a new ID as too old if a former owner of the slot may have lost it before its conversion.
   void judge_date(const PaymentIds::Key& key, IdPlan& plan) const;

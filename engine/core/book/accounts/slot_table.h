@@ -124,7 +124,7 @@ class SlotTable {
   // Returns SlotHead::group, which is 0 in a book that is not sharded.
   uint32_t own_group() const;
   bool is_own(uint32_t slot) const { return state(slot).group == own_group(); }
-  // Returns whether this group has ever given the slot away. Release 0.3 did not note that.
+  // Returns whether this group has ever given the slot away. A converted book may not know.
   bool has_left(uint32_t slot) const;
   SlotState state(uint32_t slot) const;
   // Reads the slot's state and the head as one consistent snapshot.

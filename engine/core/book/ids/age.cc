@@ -52,8 +52,7 @@ std::optional<int64_t> passed_since(const base::AtomicPair& seen, uint64_t tick)
 
 }  // namespace
 
-Age::Age(const commit::Store& store, const Tables& tables)
-    : store_(store), tables_(tables) {
+Age::Age(const commit::Store& store, const Tables& tables) : store_(store), tables_(tables) {
   (void)this_boot();  // Reads the boot ID now, so that no payment has to.
 }
 
@@ -151,8 +150,6 @@ void Age::doubt_date(commit::WriteSet& set, const CellImage& book, int64_t offse
 void Age::commit_tick(log::LogWriter& writer, const CellImage& book, int64_t age_ms,
                       HostClock clock, Cause cause) {
   const bool is_resumed = cause != Cause::tick;
-  const int64_t read_ns =
-      base::mutated(base::Mutant::age_before_commit) ? base::boot_clock_ns() : 0;
   commit::WriteSet set;
   set.describe(commit::Kind::move_horizon, clock.date_ms);
   put(set, book, kAge, static_cast<uint64_t>(age_ms));
@@ -170,7 +167,7 @@ void Age::commit_tick(log::LogWriter& writer, const CellImage& book, int64_t age
   const commit::CommitResult result = writer.commit(set);
   // A conflict means that another session ticked or opened an account. The next call retries.
   if (result.outcome != commit::Outcome::committed) return;
-  note_seen(result.position, read_ns != 0 ? read_ns : base::boot_clock_ns());
+  note_seen(result.position, base::boot_clock_ns());
 }
 
 int64_t Age::peek(CellImage& book) const {

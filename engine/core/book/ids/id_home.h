@@ -69,7 +69,8 @@ struct IdClocks {
 
 // Finds a spilled entry that has no continuation and whose date is certain. Raises GONE to that
 // date.
-[[gnu::always_inline]] inline bool find_spilled_entry(commit::Cell& bucket, const IdClocks& clocks, HomeRoom& room) {
+[[gnu::always_inline]] inline bool find_spilled_entry(commit::Cell& bucket, const IdClocks& clocks,
+                                                      HomeRoom& room) {
   const commit::IdBucket& shape = commit::kIdBucket;
   const auto next = [&](uint32_t entry) { return entry + 1 < shape.entries ? entry + 1 : 0; };
   for (uint32_t left = shape.entries; left > 0; --left, room.entry = next(room.entry)) {
@@ -95,7 +96,8 @@ inline bool find_spilled_pair(commit::Cell& bucket, const IdClocks& clocks, Home
   for (uint32_t entry = 0; entry < shape.entries; ++entry) {
     const commit::Word& answer = bucket.word(word_of(entry, kIdAnswer));
     const auto rest = static_cast<uint32_t>(answer.lo.load_relaxed() & kContinuationMask) - 1;
-    if (rest >= shape.entries || rest == entry || answer.hi.load_relaxed() > clocks.spilled) continue;
+    if (rest >= shape.entries || rest == entry || answer.hi.load_relaxed() > clocks.spilled)
+      continue;
     room.entry = entry;
     room.rest_entry = rest;
     return true;
@@ -161,8 +163,7 @@ template <bool kIsLong = false>
                                                         const PaymentIds& ids, int64_t now_ms,
                                                         HomeRoom& room) {
   const SpillView& disk = ids.spill_view();
-  return find_room_at_home<kIsLong>(bucket, key, {now_ms, disk.spilled()},
-                                    room) &&
+  return find_room_at_home<kIsLong>(bucket, key, {now_ms, disk.spilled()}, room) &&
          disk.rules_out({key.hash, &key.form, static_cast<int64_t>(room.gone)});
 }
 

@@ -331,7 +331,7 @@ class PaymentIds::SlowPlan {
   }
 
   bool is_evictable(uint32_t k, uint32_t entry) const {
-    if (base::mutated(Mutant::ids_evict_unexpired)) return true;
+    if (base::mutated(Mutant::ids_evict_unspilled)) return true;
     return heads_[k].word_version[word_of(entry, kIdAnswer)] <= ids_.spill_view_.spilled();
   }
 

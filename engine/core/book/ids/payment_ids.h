@@ -6,8 +6,7 @@
 //
 //   OVER(b) = 0   => no id that went past b lives further on
 //   GONE(b)       >= the date of every dated id evicted from b, or that went past before OVER(b)
-//   was
-//                    cleared
+//                    was cleared
 //
 // An id is evicted only once it has been spilled (book/spill/spill_state.h). Every look-up reads
 // the buckets first and the runs on disk second. GONE says for which dates the runs must be asked.

@@ -25,8 +25,7 @@ class FloorBuckets {
       : store_(store), tables_(tables) {
     CASBOOK_ASSERT(tables.payment_buckets() >= kCount);
     key_.form.take(id.value);
-    place_id(key_, tables.id_bucket(), tables.payment_buckets(),
-             store.mapping().geometry().hash_seed);
+    place_id(key_, tables.payment_buckets(), store.mapping().geometry().hash_seed);
   }
 
   Unit home() const { return tables_.payments(key_.home); }

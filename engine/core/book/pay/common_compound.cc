@@ -32,8 +32,7 @@ commit::Kind record_kind_of(const PaymentTerms& terms) {
 bool CommonCompoundPayer::try_pay(const Compound& request, std::span<const Guard> guards,
                                   const PaymentIds::Key& key, Receipt& receipt) {
   const PaymentTerms& terms = request.terms_of(0);
-  if (request.is_list || terms.kind == PaymentKind::payment ||
-      base::tuning.begin_slow != 0)
+  if (request.is_list || terms.kind == PaymentKind::payment || base::tuning.begin_slow != 0)
     return false;
   CASBOOK_ASSERT(request.payments.size() == 1);
   content_.take(request.payments[0]);

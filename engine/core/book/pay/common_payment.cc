@@ -71,7 +71,8 @@ bool begins_on_general_path(const Payment& payment) {
   base::prefetch_for_write(accounts_ + payment.postings()[0].account.index * kUnitBytes);
   base::prefetch_for_write(accounts_ + payment.postings()[1].account.index * kUnitBytes);
   const ExternalId& id = payment.id().value;
-  if (id.kind() == ExternalId::Kind::text || id.size() != 16 || payment.posting_count() != 2) [[unlikely]]
+  if (id.kind() == ExternalId::Kind::text || id.size() != 16 || payment.posting_count() != 2)
+      [[unlikely]]
     return prefetch_slow(payment, key);
   key.form = {.words = {id.words()[0], id.words()[1]},
               .kind = static_cast<uint8_t>(id.kind()),
@@ -289,8 +290,7 @@ template <bool kIsLong>
   }
   commit::set_postings({postings, count}, run_.words, extension_);
 
-  if (!(key.form.is_long() ? plan_id<true>(key, now_ms)
-                           : plan_id<false>(key, now_ms)))
+  if (!(key.form.is_long() ? plan_id<true>(key, now_ms) : plan_id<false>(key, now_ms)))
     return leave_to_general_path();
   if (extension_.shape.is_placed && !plan_slots(payment, key)) return leave_to_general_path();
   if (is_stamp_stale(writer_, tables_, payment.id())) return leave_to_general_path();
@@ -317,8 +317,7 @@ template <bool kIsLong>
   run_.words.accounts = from.account.index | uint64_t{to.account.index} << commit::kAccountBits |
                         uint64_t{user != nullptr} << commit::kExtensionSlotsShift;
   if (!plan_one_of_two(Side::debit, from) || !plan_one_of_two(Side::credit, to) ||
-      !plan_id<false>(key, now_ms) ||
-      is_stamp_stale(writer_, tables_, payment.id()))
+      !plan_id<false>(key, now_ms) || is_stamp_stale(writer_, tables_, payment.id()))
     return leave_to_general_path();
 
   const Paid paid = commit_plan(user, true, now_ms, receipt);
@@ -349,11 +348,9 @@ template <bool kIsLong>
 }
 
 // All its callees are inlined, because a payment spends most of its time here.
-[[CASBOOK_FLATTEN, gnu::hot]] CommonPayer::Paid CommonPayer::try_pay_unplaced(CommonPayer& self,
-                                                                        const Payment& payment,
-                                                                        const Guard* guard,
-                                                                        const Key& key,
-                                                                        Receipt& receipt) {
+[[CASBOOK_FLATTEN, gnu::hot]] CommonPayer::Paid CommonPayer::try_pay_unplaced(
+    CommonPayer& self, const Payment& payment, const Guard* guard, const Key& key,
+    Receipt& receipt) {
   if (!self.is_common(payment, key)) [[unlikely]]
     return self.try_pay_extended(payment, guard, key, receipt);
   if (!payment.user().empty()) return self.try_pay_as_user(payment, guard, key, receipt);

@@ -46,7 +46,7 @@ class CommonPayer {
   using TryPay = Paid (*)(CommonPayer&, const Payment&, const Guard*, const Key&, Receipt&);
 
   static Paid try_pay_unplaced(CommonPayer& self, const Payment& payment, const Guard* guard,
-                         const Key& key, Receipt& receipt);
+                               const Key& key, Receipt& receipt);
   Paid try_pay_pair(const Payment& payment, const Guard* guard, const Key& key,
                     const commit::PaymentExtension* user, Receipt& receipt);
   Paid try_pay_as_user(const Payment& payment, const Guard* guard, const Key& key,

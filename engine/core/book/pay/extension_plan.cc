@@ -54,9 +54,7 @@ void describe_user(std::string_view name, commit::PaymentExtension& extension) {
 
 bool describe_extension(const Payment& payment, const PaymentIds::Key& key, uint64_t account_count,
                         commit::PaymentExtension& extension) {
-  if (payment.posting_count() > kPostingsMax ||
-      defect_beside_postings(payment))
-    return false;
+  if (payment.posting_count() > kPostingsMax || defect_beside_postings(payment)) return false;
   commit::ExtensionShape& shape = extension.shape;
   shape.postings = payment.posting_count();
   shape.sides = find_sides(postings_of(payment), account_count);

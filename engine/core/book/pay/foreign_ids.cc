@@ -6,7 +6,7 @@ namespace casbook::book {
 
 Result<void> check_foreign_use(const PaymentIds& ids, const SlotCheck& slots, const PaymentId& id,
                                PayerSlot slot) {
-  if (!slot || !slots.has_scopes()) return {};
+  if (!slot || !slots.is_placed()) return {};
   const auto use = ids.find(id, {*slot, slots.head().placed, IdScope::kOthers});
   if (!use) return {};
   if (is_unreadable(use)) return spill_unreadable();

@@ -147,8 +147,7 @@ Result<void> Holds::add_id_text(WriteSet& set, const PaymentId& id, Room room) {
 void Holds::add_update(WriteSet& set, const HoldCell& hold, const HoldCell& after,
                        std::optional<std::chrono::milliseconds> ttl) const {
   CASBOOK_ASSERT(hold.is_open());
-  // Release 0.2 takes the version of the amount for the position at which the hold was placed.
-  // Any other word makes the commit depend on the cell just as well.
+  // This word is always written, so that the commit depends on the cell.
   put(set, hold, kHoldCaptured, after.image.value[kHoldCaptured]);
   if (after.amount() != hold.amount()) put(set, hold, kHoldAmount, after.image.value[kHoldAmount]);
   if (ttl) put(set, hold, kHoldDue, due_after(*ttl));

@@ -217,8 +217,8 @@ Posting posting_of(const HoldEffect& effect);
 // A hold that was voided or has expired may be voided again, which changes nothing.
 // Errors: hold_missing, bad_argument, hold_ended.
 Result<void> judge_void(const HoldCell& hold, const PaymentId& id);
-// Checks that the money of an open hold fits into its account. Only a book that release 0.2 has
-// written can fail this. Errors: amount_overflow.
+// Checks that the money of an open hold fits into its account. Only a hold of a converted book
+// can fail this. Errors: amount_overflow.
 Result<void> judge_return(const HoldCell& hold, Amount available);
 
 Error hold_missing(const PaymentId& id);

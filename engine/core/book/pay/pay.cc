@@ -71,7 +71,8 @@ bool is_recorded(Code code) {
           .detail = "the book is full, and has no daemon to move its payment IDs to disk. It was "
                     "sized for " + std::to_string(geometry.payments) + " payments, or " +
                     std::to_string(geometry.payments / kLongIdWeight) +
-                    " with IDs of more than 16 bytes. Enlarge it with casbook resize --payments"};
+                    " with IDs of more than 16 bytes. Serve it with casbook serve, or enlarge it "
+                    "with casbook resize --payments"};
 }
 
 Error still_crossing() {

@@ -18,11 +18,11 @@ struct SumsCell {
   Refunded sums{};
 };
 
-// Returns whether the payment at that position of this book was recorded after the book had
-// admitted kSlotScopes. The answer for a recorded payment never changes.
+// Returns whether the payment at that position of this book was recorded after the version of
+// kScopesBegun. The answer for a recorded payment never changes.
 bool has_scoped_id(const commit::Store& store, const Tables& tables, Position position);
 // Returns the key of an account's refunds outside the group that has `record`. `name` is the
-// account's name (slot_check.h). A payment without a scoped ID keeps the key of release 0.3.
+// account's name (slot_check.h). A payment without a scoped ID has a key without its LSN.
 HoldKey key_of_moved_sums(const PaymentInfo& record, bool is_scoped, uint64_t name);
 
 // Errors of both: spill_unreadable().

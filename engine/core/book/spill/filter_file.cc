@@ -23,8 +23,7 @@ constexpr uint64_t kFilterMagic = 0x31746c6966646963;  // "cidfilt1", little-end
 constexpr size_t kCatalogHeadWords = sizeof(CatalogHead) / sizeof(uint64_t);
 constexpr size_t kSummaryWords = sizeof(RunSummary) / sizeof(uint64_t);
 
-// A daemon of release 0.3 does not write these, so they apply only to the generation that they
-// name.
+// These apply only to the generation that they name, because a stored file may lack them.
 struct CatalogSums {
   uint64_t generation = 0;
   uint64_t head = 0;
@@ -71,7 +70,7 @@ FilterFile::~FilterFile() {
 }
 
 Result<void> FilterFile::map(const arena::OsFile& file, bool is_writer) {
-  static_assert(sizeof(Layout) == 49'152, "processes of release 0.3 read this file too");
+  static_assert(sizeof(Layout) == 49'152);
   struct stat status;
   if (fstat(file.fd(), &status) != 0) return arena::os_error(errno, "stat", path_);
   const auto bytes = static_cast<uint64_t>(status.st_size);

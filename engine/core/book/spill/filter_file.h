@@ -79,7 +79,7 @@ class FilterFile {
     return missing;
   }
   // Returns true if the entry is there and would survive a flipped bit. It can return false while
-  // insert() changes the block, and for a file of release 0.3, which kept no parity.
+  // insert() changes the block, and for a stored file that has no parity.
   bool has_intact(uint64_t hash) const {
     return count_missing_bits(hash) == 0 && !has_odd_block(hash);
   }

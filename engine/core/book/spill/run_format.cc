@@ -49,7 +49,7 @@ IdForm SpillEntry::form() const {
 uint64_t hash_spilled_id(const IdForm& form, uint64_t hash_seed) {
   constexpr uint64_t kAnyBucketCount = uint64_t{1} << 40;
   PaymentIds::Key key{.form = form};
-  place_id(key, commit::kIdBuckets[1], kAnyBucketCount, hash_seed);
+  place_id(key, kAnyBucketCount, hash_seed);
   return key.hash;
 }
 

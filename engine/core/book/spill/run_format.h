@@ -46,8 +46,7 @@ class SpillEntry {
  public:
   static constexpr uint64_t kFilteredBit = 1;
   static constexpr uint8_t kEndedHoldKind = 6;
-  static constexpr uint8_t kRefundSumsKind =
-      7;  // also for blocks of files
+  static constexpr uint8_t kRefundSumsKind = 7;  // also for blocks of files
   static constexpr size_t kSpilledCellWords = 14;
   static constexpr size_t kCellEntryWords = 4 + kSpilledCellWords;
 

@@ -1,23 +1,12 @@
 #include "maintenance/host/memory_defaults.h"
 
 #include <algorithm>
-#include <filesystem>
 
 #include "arena/available_memory.h"
 #include "base/assert.h"
+#include "maintenance/host/mounts.h"
 
 namespace casbook::daemon {
-
-namespace {
-
-// After an error, the capacity is the largest number.
-uint64_t find_directory_capacity(const std::string& directory) {
-  std::error_code ignored;
-  const uint64_t capacity = std::filesystem::space(directory, ignored).capacity;
-  return capacity == 0 ? UINT64_MAX : capacity;
-}
-
-}  // namespace
 
 uint64_t find_book_memory(const std::string& arena_directory) {
   return std::min(arena::total_memory_bytes() / 2, find_directory_capacity(arena_directory));

@@ -102,6 +102,12 @@ std::string find_unmounted_point(const std::string& path) {
   return {};
 }
 
+uint64_t find_directory_capacity(const std::string& directory) {
+  std::error_code ignored;
+  const uint64_t capacity = std::filesystem::space(directory, ignored).capacity;
+  return capacity == 0 ? UINT64_MAX : capacity;
+}
+
 std::string resolve_path(const std::string& path) {
   std::error_code ignored;
   const auto inner = std::filesystem::absolute(path, ignored) / "any";

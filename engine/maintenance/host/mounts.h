@@ -1,6 +1,7 @@
 // Finds out what kind of storage is under a path.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -17,6 +18,8 @@ bool is_remote(const Mount& mount);
 std::string memory_under(std::string path);
 // Returns a mount point above the resolved `path` that /etc/fstab lists and that is not mounted.
 std::string find_unmounted_point(const std::string& path);
+// Returns the size of the file system in bytes, or the largest number if it is not known.
+uint64_t find_directory_capacity(const std::string& directory);
 
 // Returns the absolute path without links or a final slash. It need not exist.
 std::string resolve_path(const std::string& path);

@@ -58,7 +58,6 @@ TEST(Demo, EveryClaimHoldsAndTheBookIsGone) {
   Started demo(bench.program(), bench.words(kShort), {"TMPDIR=" + bench.directory()});
   const auto book = await_book(bench, 1);
   ASSERT_TRUE(book) << demo.err_so_far();
-  EXPECT_EQ(book->status().window, kWindowForever);
   const std::filesystem::path folder = folder_of(*book);
   EXPECT_TRUE(is_directory(folder / "journal/archive"));
   const Ended ended = demo.wait();

@@ -1,5 +1,6 @@
 // A daemon under the limits of a host: rlimits and seccomp filters of its own process, and other
 // file systems on loop devices. Each test skips itself where the machine lacks the means.
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <future>
@@ -57,7 +58,12 @@ class HostLimits : public testing::Test {
     return {};
   }
   bool comes(const std::string& name, const std::string& words) {
-    return await([&] { return trouble(name).find(words) != std::string::npos; });
+    const auto is_it = [&](const auto& each) {
+      return each.name == name && each.text.contains(words);
+    };
+    return await([&] {
+      return std::ranges::any_of(daemon::read_troubles(place().shm, place().book), is_it);
+    });
   }
   bool goes(const std::string& name) {
     return await([&] { return trouble(name).empty(); });
@@ -114,7 +120,8 @@ class TaskLimit : public HostLimits {
          fs::directory_iterator("/proc/" + std::to_string(daemon_->pid()) + "/task")) {
       std::string name;
       std::ifstream(task.path() / "comm") >> name;
-      count += !name.empty() && !name.starts_with("iou-") && name != "checkpoint";
+      count += !name.empty() && !name.starts_with("iou-") && name != "checkpoint" &&
+               name != "archivist" && name != "indexer";
     }
     return count;
   }

@@ -7,6 +7,7 @@
 #include <gmock/gmock.h>
 
 #include "arena/layout.h"
+#include "crash/support/sparse_files.h"
 #include "support/served_book.h"
 #include "support/small_book.h"
 
@@ -18,20 +19,24 @@ using namespace test_support;
 using namespace std::chrono_literals;
 using testing::HasSubstr;
 
-std::string bytes_of(const std::string& path) {
+std::string bytes_of(const std::string& path, uint64_t offset, size_t count) {
   std::ifstream file(path, std::ios::binary);
-  return {std::istreambuf_iterator<char>(file), {}};
+  std::string bytes(count, '\0');
+  EXPECT_TRUE(file.seekg(static_cast<std::streamoff>(offset)).read(bytes.data(), std::ssize(bytes)))
+      << path;
+  return bytes;
 }
 
 // All but the lock file, which says who held it last. The book itself where nobody can attach to
 // it: who attaches leaves traces in the table of the attached.
 enum class Arena { is_attachable, is_not };
-std::map<std::string, std::string> files_of(const DaemonPlace& place, Arena arena) {
-  std::map<std::string, std::string> files;
-  for (const auto& entry : fs::directory_iterator(place.journal))
-    if (entry.path().filename() != "lock") files[entry.path()] = bytes_of(entry.path());
+std::map<std::string, SparseContent> files_of(const DaemonPlace& place, Arena arena) {
+  std::map<std::string, SparseContent> files;
+  for (const auto& entry : fs::recursive_directory_iterator(place.journal))
+    if (entry.path().filename() != "lock")
+      files[entry.path()] = entry.is_directory() ? SparseContent{} : read_sparse_file(entry.path());
   if (arena == Arena::is_not && fs::exists(place.arena_file()))
-    files[place.arena_file()] = bytes_of(place.arena_file());
+    files[place.arena_file()] = read_sparse_file(place.arena_file());
   return files;
 }
 
@@ -42,7 +47,7 @@ void put(const std::string& path, uint64_t offset, const std::string& bytes) {
 }
 
 void flip(const std::string& path, uint64_t offset) {
-  const char byte = bytes_of(path).at(offset);
+  const char byte = bytes_of(path, offset, 1).front();
   put(path, offset, std::string(1, static_cast<char>(~byte)));
 }
 
@@ -106,7 +111,7 @@ TEST_F(JournalRefused, TheJournalOfAnotherBook) {
     ASSERT_TRUE(daemon.await_serving());
   }
   fs::rename(place().arena_file(), place().arena_file() + ".kept");
-  fs::copy(other.place().arena_file(), place().arena_file());
+  copy_sparse_file(other.place().arena_file(), place().arena_file());
   expect_refused({"foreign_journal", place().journal}, Arena::is_attachable);
   fs::rename(place().arena_file() + ".kept", place().arena_file());
   served_.expect_kept(ServedBook::End::stop);
@@ -131,14 +136,14 @@ TEST_F(JournalRefused, NewerFormats) {
   const std::string ninety_nine("\x63\0\0\0", 4);
   const auto with_newer = [&](const std::string& path, Arena arena) {
     SCOPED_TRACE(path);
-    const std::string before = bytes_of(path);
+    const std::string before = bytes_of(path, kFormatOffset, 4);
     const auto put_format = [&](const std::string& format) {
       put(path, kFormatOffset, format);
       if (path.ends_with("/state")) put(path, 4096 + kFormatOffset, format);  // its second copy
     };
     put_format(ninety_nine);
     expect_refused({"format_newer", "99"}, arena);
-    put_format(before.substr(kFormatOffset, 4));
+    put_format(before);
   };
   with_newer(place().arena_file(), Arena::is_not);
   with_newer(place().journal + "/state", Arena::is_not);
@@ -260,7 +265,7 @@ TEST_F(ArenaRejected, ForItsHeader) {
 TEST_F(ArenaRejected, ForACell) {
   serve_once();
   arena::FixedHeader header{};
-  const std::string bytes = bytes_of(place().arena_file());
+  const std::string bytes = bytes_of(place().arena_file(), 0, sizeof header);
   std::memcpy(&header, bytes.data(), sizeof header);
   const auto cells = header.regions[static_cast<size_t>(arena::Region::cells)].offset;
   const auto accounts =

@@ -7,6 +7,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "crash/support/sparse_files.h"
 #include "support/command.h"
 #include "support/places.h"
 #include "support/served_book.h"
@@ -53,7 +54,7 @@ class LostFile : public testing::Test {
   void copy_and_go_on(const std::string& aside) {
     DaemonProcess daemon(served_.place());
     ASSERT_TRUE(served_.pay_through(daemon)) << daemon.events();
-    fs::copy_file(served_.place().arena_file(), aside);
+    copy_sparse_file(served_.place().arena_file(), aside);
     const uint64_t paid = served_.payers().durable_count();
     ASSERT_TRUE(await([&] { return served_.payers().durable_count() > paid + 20; }));
     daemon.kill();

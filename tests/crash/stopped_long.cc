@@ -1,6 +1,6 @@
 // Stopped for seconds, at every fault point of every scenario, all at the same time, each in a book
-// of its own: longer than the TTL of its leases, and for payments longer than the window of their
-// ids. Meanwhile others take its lease and pay; then it wakes.
+// of its own, and longer than the TTL of its leases. Meanwhile others take its lease and pay; then
+// it wakes.
 #include <memory>
 #include <string>
 #include <vector>
@@ -81,7 +81,7 @@ TEST(StoppedForSeconds, HarmsNothingInAnyCall) {
 }
 
 // An id that carries its time is executed once, however long its payer slept: what the payer is
-// told, what a retry after the window is told, and the balance agree.
+// told, what its retries are told, and the balance agree.
 struct Nap {
   FaultPoint point;
   bool is_wide;  // and so in the slow lane
@@ -89,7 +89,7 @@ struct Nap {
   Shared<Code> told;
   std::unique_ptr<Child> payer;
 
-  Nap(FaultPoint at, bool wide) : point(at), is_wide(wide), stage(800, milliseconds(1000)) {}
+  Nap(FaultPoint at, bool wide) : point(at), is_wide(wide), stage(800) {}
   Payment payment(int64_t now_ms) const {
     const Account& from = stage.book.account(5);
     Payment made(uuid_v7(now_ms, 1));
@@ -105,7 +105,7 @@ int64_t now_ms() {
   return t.tv_sec * 1000 + t.tv_nsec / 1'000'000;
 }
 
-TEST(StoppedForSeconds, ADatedIdIsPaidOnceThoughItsPayerSleptThroughTheWindow) {
+TEST(StoppedForSeconds, ADatedIdIsPaidOnceThoughItsPayerSleptThroughARetry) {
   constexpr FaultPoint kPoints[] = {
       FaultPoint::payment_planned,      FaultPoint::commit_after_init,
       FaultPoint::commit_after_publish, FaultPoint::commit_after_first_lock,
@@ -134,23 +134,19 @@ TEST(StoppedForSeconds, ADatedIdIsPaidOnceThoughItsPayerSleptThroughTheWindow) {
   for (const auto& nap : naps) {
     SCOPED_TRACE(std::string(base::fault_point_name(nap->point)) + (nap->is_wide ? ", wide" : ""));
     Book& book = nap->stage.book.book();
-    for (uint64_t number = 0; number < 50; ++number)  // moves the book's time, evicts the old
+    for (uint64_t number = 0; number < 50; ++number)
       nap->stage.book.settle(nap->stage.book.narrow(number));
     const Result<Receipt> early = nap->stage.book.session().pay(nap->payment(dated_ms));
     nap->payer->signal(SIGCONT);
     ASSERT_TRUE(nap->payer->succeeded());
     const Result<Receipt> late = nap->stage.book.session().pay(nap->payment(dated_ms));
     const Amount moved = book.balance(nap->stage.book.account(6))->available - CrashBook::kFunds;
-    EXPECT_TRUE(moved == 0 || moved == 1) << moved;
-    EXPECT_EQ(made_slow(book), nap->is_wide ? static_cast<uint64_t>(moved) : 0);
-    for (const Result<Receipt>* answer : {&early, &late}) {
-      EXPECT_TRUE(*answer || answer->error().code == Code::payment_too_old);
-      if (*answer) {
-        EXPECT_EQ(moved, 1);
-      }
-    }
-    EXPECT_TRUE(*nap->told == Code{} ? moved == 1 : *nap->told == Code::payment_too_old)
-        << code_name(*nap->told) << ", moved " << moved;
+    EXPECT_EQ(moved, 1);
+    EXPECT_EQ(made_slow(book), nap->is_wide ? 1u : 0u);
+    ASSERT_TRUE(early && late);
+    EXPECT_TRUE(late->replayed);
+    EXPECT_EQ(late->position, early->position);
+    EXPECT_EQ(*nap->told, Code{}) << code_name(*nap->told);
     EXPECT_TRUE(book.audit()->ok);
   }
 }

@@ -78,8 +78,7 @@ class HistoryInputs : public testing::Test {
       .program = bench_.program(),
       .shm = bench_.directory(),
       .journal = disk_.path() + "/journal",
-      .limits = split_words("--accounts 8 --payments 9000 --sessions 4 --records 2048"),
-      .more_config = "archive = true\n"};
+      .limits = split_words("--accounts 8 --payments 9000 --sessions 4 --records 2048")};
   std::mt19937_64 random_{first_seed()};
 };
 

@@ -137,11 +137,10 @@ client::Client open_client_on(const Host& host) {
 }
 
 // Runs `scene` with a client on a new host, which cannot fetch the record of the payment "sale".
-Outcome simulate_gap(bool has_archive, const std::function<void(Host&, client::Client&)>& scene) {
+Outcome simulate_gap(const std::function<void(Host&, client::Client&)>& scene) {
   return simulate(1, [&](const std::string& directory) {
     SiteOptions options = make_unscrubbed_site(3);
     options.config.create.sessions = 16;
-    options.config.journal.archive = has_archive;
     Site site(directory, options);
     site.await_followers();
     auto seller = open_client_on(site.hosts()[1]);
@@ -162,7 +161,7 @@ Outcome simulate_gap(bool has_archive, const std::function<void(Host&, client::C
 }
 
 TEST(WholeHistory, IsAwaitedByAClientWhileItsHostFetchesIt) {
-  const Outcome outcome = simulate_gap(true, [](Host&, client::Client& shop) {
+  const Outcome outcome = simulate_gap([](Host&, client::Client& shop) {
     const client::AnyRequest requests[] = {
         client::Transfer::refund("refund", "CHF", "sale", "0.01"), client::FindPayment{"sale"},
         client::ReadStatement{"shop"}, client::FollowPayments{"0"}};
@@ -184,25 +183,21 @@ TEST(WholeHistory, IsAwaitedByAClientWhileItsHostFetchesIt) {
   EXPECT_EQ(outcome.violation, "");
 }
 
-TEST(WholeHistory, IsNotAwaitedWithoutAnArchiveOrIfNoMemberHasIt) {
-  for (const bool has_archive : {false, true}) {
-    const Outcome outcome = simulate_gap(has_archive, [&](Host& host, client::Client& shop) {
-      auto journal = must(journal::DirectoryStorage::open(host.journal()), "the journal");
-      if (has_archive)
-        must(history::write_absent_records(*journal, {{1, 1 << 20}}), "absent records");
-      const auto page = shop.call(client::ReadStatement{"shop"});
-      ASSERT_FALSE(page);
-      EXPECT_EQ(page.error().code, Code::past_missing);
-    });
-    EXPECT_EQ(outcome.violation, "");
-  }
+TEST(WholeHistory, IsNotAwaitedIfNoMemberHasIt) {
+  const Outcome outcome = simulate_gap([](Host& host, client::Client& shop) {
+    auto journal = must(journal::DirectoryStorage::open(host.journal()), "the journal");
+    must(history::write_absent_records(*journal, {{1, 1 << 20}}), "absent records");
+    const auto page = shop.call(client::ReadStatement{"shop"});
+    ASSERT_FALSE(page);
+    EXPECT_EQ(page.error().code, Code::past_missing);
+  });
+  EXPECT_EQ(outcome.violation, "");
 }
 
 TEST(WholeHistory, IsArchivedDespiteADamagedEntryThatOtherHostsCompacted) {
   for (const bool is_resized : {false, true}) {
     const Outcome outcome = simulate(1, [&](const std::string& directory) {
       Site site(directory, make_unscrubbed_site(3));
-      // The first use of some requests needs all hosts, which restart in a resize.
       site.send_requests(20);
       if (is_resized) Operator(site).resize(400);
       Host& damaged = site.hosts().back();

@@ -4,13 +4,10 @@
 
 #include <gmock/gmock.h>
 
-#include "daemon/cluster/node_ground.h"
-#include "journal/directory_storage.h"
-#include "maintenance/host/book_rights.h"
+#include "journal/format.h"
 #include "stress/support/cluster_fixture.h"
 #include "stress/support/gap_watch.h"
 #include "support/places.h"
-#include "support/small_book.h"
 
 namespace casbook::cluster_resize_test {
 namespace {
@@ -40,18 +37,6 @@ class ClusterResize : public ClusterFaults {
   void await_payments(uint64_t each = 5) {
     ASSERT_TRUE(run_->await_progress(each)) << run_->all_events();
     leader_ = run_->await_leader();
-  }
-  // Begins that host's log as release 0.1 did.
-  void found_in_former_format(uint32_t host) {
-    ASSERT_TRUE(run_->on_host(host, [] {
-      const auto config = must(daemon::read_config("casbook.toml"));
-      const auto request =
-          must(plan_book(config, must(plan_group_book(config)).geometry.hash_seed));
-      const auto storage = must(journal::DirectoryStorage::open(config.journal.directory));
-      must(raft::Log::open(*storage, journal_id_of(config.cluster),
-                           must(journal::shape_of(request)), configuration_of(config.cluster),
-                           {.appender = {.segment_bytes = journal::kSegmentBytesMin}}));
-    }));
   }
 
   ClusterDaemons& daemons() { return run_->daemons(); }
@@ -91,25 +76,19 @@ class ClusterResize : public ClusterFaults {
 TEST_F(ClusterResize, GrowsAndShrinksAndSurvivesTheLossOfAllMemory) {
   if (!make_group()) GTEST_SKIP() << "no hosts here";
   start_members();
-  expect_everywhere({{"format", 10}});
+  expect_everywhere({{"format", 11}});
   run_on_leader({"resize", "b", "--accounts", "5000", "--payments", "200000", "--leases", "99",
-                 "--sessions", "40", "--window", "48h"});
-  expect_everywhere({{"accounts_max", 5000},
-                     {"payments_max", 200000},
-                     {"leases_max", 99},
-                     {"sessions_max", 40},
-                     {"window", "48h"}});
-  run_on_leader({"resize", "b", "--accounts", "40", "--payments", "50000", "--leases", "2",
-                 "--sessions", "4", "--window", "1h"});
+                 "--sessions", "40"});
+  expect_everywhere(
+      {{"accounts_max", 5000}, {"payments_max", 200000}, {"leases_max", 99}, {"sessions_max", 40}});
+  run_on_leader({"resize", "b", "--accounts", "40", "--payments", "50000", "--leases", "8",
+                 "--sessions", "4"});
   run_->end();
   for (uint32_t host = 1; host <= 3; ++host) run_->lose_memory(host);
   EXPECT_EQ(run_on(1, {"journal", "verify", journal_of(1)}).err, "");
   run_->end();
-  expect_everywhere({{"accounts_max", 40},
-                     {"payments_max", 50000},
-                     {"leases_max", 2},
-                     {"sessions_max", 4},
-                     {"window", "1h"}});
+  expect_everywhere(
+      {{"accounts_max", 40}, {"payments_max", 50000}, {"leases_max", 8}, {"sessions_max", 4}});
 }
 
 TEST_F(ClusterResize, InvalidRequestsAreRefusedWithoutAnElection) {
@@ -217,24 +196,6 @@ TEST_F(ClusterResize, OverridesTheConfiguredSizesOfANewHost) {
   add_fourth_host();
   expect_everywhere({{"accounts_max", 500}, {"payments_max", 100000}});
   run_->end();
-}
-
-TEST_F(ClusterResize, UpgradesAClusterOfTheFormerFormatThatANewHostHasJoined) {
-  if (!make_group(4)) GTEST_SKIP() << "no hosts here";
-  for (uint32_t host = 1; host <= 3; ++host) found_in_former_format(host);
-  start_members();
-  add_fourth_host();
-  expect_everywhere({{"format", 7}});
-  run_on_leader({"upgrade", "b"});
-  expect_everywhere({{"format", 10}});
-  run_->end();
-}
-
-TEST_F(ClusterResize, ReportsAHostThatWasBootstrappedInAnotherFormat) {
-  if (!make_group()) GTEST_SKIP() << "no hosts here";
-  found_in_former_format(3);
-  start_members();
-  EXPECT_TRUE(await_event(leader_, "other_shape node=3")) << run_->all_events();
 }
 
 }  // namespace

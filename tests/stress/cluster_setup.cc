@@ -113,7 +113,7 @@ TEST_F(ClusterSetup, FollowsAHostToItsNewAddress) {
 TEST_F(ClusterSetup, ReportsOnAllHostsThatAnOlderDiskHasLostPayments) {
   ASSERT_TRUE(run_.begin() && run_.await_caught_up(2) && run_.await_caught_up(3));
   daemons().stop(3), daemons().stop(2);
-  fs::copy(journal(2), journal(2) + ".copy");
+  fs::copy(journal(2), journal(2) + ".copy", fs::copy_options::recursive);
   daemons().start(2);
   ASSERT_TRUE(run_.await_progress(20) && run_.await_caught_up(1)) << run_.all_events();
   run_.stop_payers();

@@ -7,7 +7,6 @@ namespace casbook::cluster_past_test {
 namespace {
 
 using namespace test_support;
-namespace fs = std::filesystem;
 
 class ClusterPaymentHistory : public ClusterFaults {
  protected:
@@ -19,7 +18,6 @@ class ClusterPaymentHistory : public ClusterFaults {
     return ended;
   }
   void lead(const std::string& line) { run_on(run_->await_leader(), line); }
-  std::string archive(uint32_t host) { return run_->hosts().disk(host) + "/journal/archive"; }
   std::string statement(uint32_t host) {
     EXPECT_TRUE(run_->await_caught_up(host));
     return fields_of(run_on(host, "statement b till --memory"), "payment balance");
@@ -29,7 +27,6 @@ class ClusterPaymentHistory : public ClusterFaults {
 TEST_F(ClusterPaymentHistory, IsTheSameOnEveryHostAcrossResizes) {
   begin(3);
   if (IsSkipped() || HasFatalFailure()) return;
-  for (const uint32_t host : {1, 2, 3}) fs::create_directory(archive(host));
   lead("ledger open b PTS --scale 0");
   for (const std::string id : {"mint", "till"})
     lead("account open b " + id + " --ledger PTS --min-available none");

@@ -47,13 +47,12 @@ BoundedTime::~BoundedTime() {
   EXPECT_LT(taken_ns, std::chrono::nanoseconds(bound_).count()) << what_ << " was blocked";
 }
 
-CrashBook::CrashBook(uint64_t payments, std::chrono::milliseconds window) {
+CrashBook::CrashBook(uint64_t payments) {
   begin_slow({kSlow});
   CreateOptions options;
   options.directory = scratch_.path();
   options.accounts = 16;
   options.payments = payments;
-  options.window = window;
   options.leases = 8;
   options.ledgers = 2;
   options.sessions = kSessions;

@@ -41,8 +41,8 @@ class CrashBook {
   static constexpr uint32_t kSlow = 5;  // accounts of a payment in the slow lane
   static constexpr const char* kName = "book";
 
-  // With room for that many payments within the window.
-  explicit CrashBook(uint64_t payments, std::chrono::milliseconds window = std::chrono::hours(24));
+  // With room for that many payments.
+  explicit CrashBook(uint64_t payments);
 
   Book attach() const;  // of the calling process
   Book& book() { return *book_; }

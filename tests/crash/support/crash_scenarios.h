@@ -17,9 +17,7 @@ namespace casbook::test_support {
 
 // One run of a scenario. Made before the victim is forked.
 struct Stage {
-  explicit Stage(uint64_t payments = 4000,
-                 std::chrono::milliseconds window = std::chrono::hours(24))
-      : book(payments, window) {}
+  explicit Stage(uint64_t payments = 4000) : book(payments) {}
   // A victim that is stopped for long may find its leases expired.
   bool is_patient() const { return ttl == std::chrono::hours(1); }
 

@@ -82,9 +82,7 @@ void Operator::restart() {
 void Operator::resize(uint64_t payments) {
   Host& host = site_.await_leader();
   (void)!run_beside_client(host, "resize", [&host, payments] {
-    const auto resized =
-        daemon::resize(host.shared_memory(), host.config().book, {.payments = payments});
-    return resized ? Result<void>() : resized.error();
+    return daemon::resize(host.shared_memory(), host.config().book, {.payments = payments});
   });
 }
 

@@ -36,19 +36,17 @@ std::deque<Host> make_hosts(const std::string& directory, const SiteOptions& opt
 
 daemon::Config make_tiny_config() {
   using std::chrono::milliseconds;
-  return {
-      .book = "book",
-      .create = {.accounts = 8,
-                 .payments = 200,
-                 .window = kWindowForever,
-                 .leases = 8,
-                 .ledgers = 4,
-                 .sessions = 4,
-                 .records = 256},
-      .memory_bytes_max = 1 << 30,
-      .journal = {.segment_bytes = 128 << 10, .flush_interval = milliseconds(10), .archive = true},
-      .checkpoint = {.every = milliseconds(1500)},
-      .scrub = {.every = milliseconds(3000), .bytes_per_second = 0}};
+  return {.book = "book",
+          .create = {.accounts = 8,
+                     .payments = 200,
+                     .leases = 8,
+                     .ledgers = 4,
+                     .sessions = 4,
+                     .records = 256},
+          .memory_bytes_max = 1 << 30,
+          .journal = {.segment_bytes = 128 << 10, .flush_interval = milliseconds(10)},
+          .checkpoint = {.every = milliseconds(1500)},
+          .scrub = {.every = milliseconds(3000), .bytes_per_second = 0}};
 }
 
 Site::Site(const std::string& directory, const SiteOptions& options)

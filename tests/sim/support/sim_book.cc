@@ -27,7 +27,6 @@ CreateOptions create_options(const std::string& directory) {
   CreateOptions options;
   options.directory = directory;
   options.accounts = 64, options.payments = 4000, options.leases = 8, options.ledgers = 2;
-  options.window = std::chrono::hours(24);
   options.sessions = 12, options.records = 512;
   return options;
 }

@@ -92,6 +92,7 @@ class Run {
     while (monotonic_ns() < end_ns && !is_hopeless()) {
       sleep_us(1000);
       const int64_t now_ns = monotonic_ns();
+      allow_payments(now_ns - begin_ns);
       restart_the_dead();
       watch_progress(now_ns);
       if (now_ns >= next_strike_ns) {
@@ -110,12 +111,25 @@ class Run {
   }
 
  private:
+  // The book has no daemon, so its table must hold the IDs of the whole run.
+  uint64_t count_planned_payments() const {
+    constexpr uint64_t kPaymentsMin = 300'000, kPerMillisecondMin = 1;
+    return std::max(kPaymentsMin, kPerMillisecondMin * static_cast<uint64_t>(options_.length.count()));
+  }
+
+  // Spreads them over the run in bursts, during which all workers pay at once.
+  void allow_payments(int64_t elapsed_ns) {
+    constexpr int64_t kBurstMs = 100;
+    const auto bursts = static_cast<uint64_t>(options_.length.count() / kBurstMs + 1);
+    const auto begun = static_cast<uint64_t>(elapsed_ns / 1'000'000 / kBurstMs + 1);
+    board_->allowed.store_relaxed(count_planned_payments() / options_.workers * std::min(begun, bursts) / bursts);
+  }
+
   void create_book() {
     CreateOptions wanted;
     wanted.directory = scratch_.path();
     wanted.accounts = kAccounts + 1;
-    wanted.payments = 25'000;
-    wanted.window = kWindow;
+    wanted.payments = count_planned_payments() * 5 / 4;
     wanted.leases = 8;
     wanted.sessions = options_.workers + 4;
     wanted.records = 4096;
@@ -200,14 +214,13 @@ class Run {
 
   // Everybody finishes what it was at, the checker reads to the end.
   void settle() {
-    // Somebody may have to wait for room in the window, which all of them keep full.
     const auto is_settled = [&] {
       wake_everybody();
       bool all = true;
       for (uint32_t w = 0; w < options_.workers; ++w) all &= restart_if_dead(w, false);
       return all;
     };
-    const bool have_stopped = await(is_settled, 20 + 3 * static_cast<int>(kWindow.count()));
+    const bool have_stopped = await(is_settled, 50);
     if (!have_stopped) return board_->report(Problem::stall, "a worker does not stop");
     if (!await([&] { return reader_->has_ended(); }))
       return board_->report(Problem::stall, "the reader does not come to an end");

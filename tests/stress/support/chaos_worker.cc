@@ -30,6 +30,10 @@ class Worker {
 
   void run() {
     while (context_.board->must_stop.load_acquire() == 0) {
+      if (self_.next.load_relaxed() >= context_.board->allowed.load_relaxed()) {
+        sleep_us(300);
+        continue;
+      }
       pay_next();
       tend_leases();
     }
@@ -121,7 +125,6 @@ class Worker {
         held_[plan.lease].reset();
         return;
       case Code::backpressure:
-      case Code::payment_window_full:
         return sleep_us(300);
       default:
         fail("pay", error);

@@ -28,8 +28,6 @@ constexpr uint32_t kLeases = 4;
 constexpr std::chrono::milliseconds kTtl{20};
 constexpr const char* kName = "chaos";
 constexpr uint64_t kSetUp = 255;  // the "worker" that opens accounts and funds them
-// So short that ids leave it within a run, and longer than a struck worker needs to ask again.
-constexpr std::chrono::seconds kWindow{10};
 
 // What may be found wrong, by whom it was found.
 enum class Problem : uint32_t {
@@ -59,6 +57,7 @@ struct Board {
     base::AtomicU64 stale, replays;  // refused as stale; answered as a replay
   };
   Worker workers[kWorkersMax];
+  base::AtomicU64 allowed;  // Each worker may begin the payments below this number.
   base::AtomicU64 is_following, must_stop, is_over;
   base::AtomicU64 records, payments, refusals, grants, takeovers, reads;
   base::AtomicU64 problems[kProblems];

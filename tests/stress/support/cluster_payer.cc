@@ -15,7 +15,7 @@ using namespace std::chrono_literals;
 constexpr auto kPatience = 300ms;
 constexpr auto kLeaseTtl = 200ms;
 constexpr int64_t kNapUs = 2000;
-constexpr int64_t kClusterPauseUs = 300;  // at least: the window of ids is not to be filled
+constexpr int64_t kClusterPauseUs = 300;  // at least
 constexpr uint64_t kPaymentsPerGrant = 16;
 
 // What a payer may be told while leaders come and go, beside what it may be told anywhere. It tries

@@ -88,7 +88,7 @@ TEST_F(ApplyForms, InchMarksAndSeparateDateAndTimeColumnsAreAccepted) {
       "1");
 }
 
-TEST_F(ApplyForms, ACheckWarnsOfMoreRowsThanTheWindowTakes) {
+TEST_F(ApplyForms, ACheckWarnsOfMoreRowsThanABookWithoutADaemonTakes) {
   run({"resize", "b", "--payments", "100"});
   std::string rows = kCommas;
   for (int i = 0; i < 500; ++i) rows += "p" + std::to_string(i) + ",bank,bob,1,CZK\n";

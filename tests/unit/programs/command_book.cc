@@ -23,12 +23,12 @@ class CommandBooks : public CommandBook {
   }
 };
 
-TEST_F(CommandBooks, CreateSaysWhatRateCanBeSustained) {
+TEST_F(CommandBooks, CreateDescribesTheBookAndItsFile) {
   const json made = run({"create", "c", "--accounts", "10", "--payments", "7200", "--leases", "2",
-                         "--window", "90m", "--records", "64", "--sessions", "4", "--json"})
+                         "--records", "64", "--sessions", "4", "--json"})
                         .object();
-  EXPECT_NEAR(made.at("payments_per_second_sustained").get<double>(), 7200 / 5400.0, 1e-9);
-  EXPECT_EQ(made.at("window"), "90m");
+  EXPECT_EQ(made.at("payments"), 7200);
+  EXPECT_EQ(made.at("payments_long_ids"), 1440);
   EXPECT_EQ(made.at("accounts"), 10);
   const std::string path = bench_.directory() + "/casbook.c";
   EXPECT_EQ(made.at("path"), path);
@@ -38,35 +38,10 @@ TEST_F(CommandBooks, CreateSaysWhatRateCanBeSustained) {
   EXPECT_EQ(status.st_mode & 07777, 0600u);
 }
 
-TEST_F(CommandBooks, CreateTakesThePaymentsOfADay) {
-  const Words smallest = {"--records", "64", "--accounts", "4"};
-  const auto create = [&](Words words) {
-    words.insert(words.end(), smallest.begin(), smallest.end());
-    return run(words);
-  };
-  const json made = create({"create", "c", "--payments-per-day", "300", "--json"}).object();
-  EXPECT_EQ(made.at("payments_long_ids"), 300);
-  EXPECT_EQ(made.at("payments"), 1500);
-  EXPECT_NE(create({"create", "d", "--payments-per-day", "864"})
-                .out.find("payments  4320 in 24h, 0.05 per second, or 864 with IDs of more than "
-                          "16 bytes"),
-            std::string::npos);
-  for (const Words& wrong :
-       {Words{"--payments-per-day", "0"}, Words{"--payments-per-day", "5", "--payments", "5"}}) {
-    Words words{"create", "e"};
-    words.insert(words.end(), wrong.begin(), wrong.end());
-    const Ended refused = create(words);
-    EXPECT_EQ(refused.exit_code, 2);
-    EXPECT_NE(refused.err.find("per"), std::string::npos) << refused.err;
-  }
-}
-
-TEST_F(CommandBooks, StatusSaysHowFullTheWindowIs) {
+TEST_F(CommandBooks, StatusSaysHowFullTheTableOfIdsIs) {
   const json status = run({"status", "b", "--json"}).object();
   EXPECT_EQ(status.at("payments_fill"), 1 / 2000.0);
   EXPECT_EQ(status.at("payments_max_long_ids"), 400);
-  EXPECT_EQ(status.at("payments_full_in"), nullptr);
-  EXPECT_NE(run({"status", "b"}).out.find("payment window    0 % full"), std::string::npos);
 }
 
 TEST_F(CommandBooks, CreateSetsTheModeAndDestroyRemovesTheName) {
@@ -79,16 +54,6 @@ TEST_F(CommandBooks, CreateSetsTheModeAndDestroyRemovesTheName) {
   expect_done({"destroy", "c"});
   EXPECT_NE(stat(path.c_str(), &status), 0);
   EXPECT_EQ(run({"status", "c"}).exit_code, 3);
-}
-
-TEST_F(CommandBooks, WindowsAreReadInEveryUnit) {
-  const std::pair<const char*, const char*> spellings[] = {
-      {"24h", "24h"}, {"1d", "24h"}, {"90m", "90m"}, {"30s", "30s"}, {"1500ms", "1500ms"}};
-  for (const auto& [given, shown] : spellings) {
-    expect_done({"create", "w", "--records", "64", "--accounts", "4", "--window", given});
-    EXPECT_EQ(run({"status", "w", "--json"}).object().at("window"), shown);
-    expect_done({"destroy", "w"});
-  }
 }
 
 TEST_F(CommandBooks, StatusCountsWhatIsInTheBook) {

@@ -17,8 +17,7 @@ namespace fs = std::filesystem;
 
 class CommandHistory : public testing::Test {
  protected:
-  void begin(bool has_archive = true) {
-    place_.more_config = has_archive ? "archive = true\n" : "";
+  void begin() {
     serve();
     run("ledger open b EUR --scale 0");
     for (const std::string id : {"bank", "shop"})
@@ -98,24 +97,22 @@ TEST_F(CommandHistory, OutlivesTheRingTheSegmentsAndAResize) {
   run("statement b shop --from 2026-02-01 --to 2026-01-01", 2);
 }
 
-TEST_F(CommandHistory, ShowsAndRefundsAPaymentThatHasLeftTheWindow) {
-  place_.limits.insert(place_.limits.end(), {"--window", "\"1s\""});
+TEST_F(CommandHistory, ShowsAndRefundsAPaymentWhoseIdIsOnDisk) {
   begin();
   const std::string token = fields_of(run("lease acquire b night --ttl 1h"), "token");
   pay(50, "--reference invoice-7 --lease night --token " + token);
   {
     Book book = must(Book::attach("b", place_.shm));
     Session session = must(book.open_session(Level::memory));
-    uint64_t id = 0;
-    ASSERT_TRUE(await(
-        [&] {
-          for (int i = 0; i < 20; ++i)
-            (void)!session.pay(Payment(payment_id(++id)).debit({0, 0}, 1).credit({1, 0}, 1));
-          return !book.lookup(payment_id("p50"));
-        },
-        40));
+    // These IDs fill the table several times.
+    for (uint64_t id = 1; id <= 1000; ++id)
+      ASSERT_TRUE(await([&] {
+        return static_cast<bool>(
+            session.pay(Payment(payment_id(id)).debit({0, 0}, 1).credit({1, 0}, 1)));
+      }));
+    ASSERT_LT(book.status().payment_entries_max, 1000u);
   }
-  resize("--accounts 900 --payments 20000 --window 1h");
+  resize("--accounts 900 --payments 20000");
   EXPECT_EQ(fields_of(run("refund b p50 --id r1 --amount 20"), "postings/0/amount"), "20");
   move_on(1);
   EXPECT_EQ(fields_of(run("refund b p50 --id r2 --amount 31", 1), "outcome"), "refund_exceeded");
@@ -124,19 +121,22 @@ TEST_F(CommandHistory, ShowsAndRefundsAPaymentThatHasLeftTheWindow) {
           run("payment show b p50"),
           "reference leases/0/lease postings/1/account postings/1/amount postings/1/refunded"),
       "invoice-7 night shop 50 20");
-  run("payment show b p50 --recent", 1);
+  EXPECT_EQ(fields_of(run("payment show b p50 --recent"), "outcome"), "executed");
   run("payment forget-refunds b --before " + fields_of(run("payment show b r1"), "position"));
   EXPECT_EQ(fields_of(run("refund b p50 --id r3", 4), "outcome"), "payment_too_old");
 }
 
-TEST_F(CommandHistory, WithoutAnArchiveReportsTheMissingRecords) {
-  begin(false);
+TEST_F(CommandHistory, AfterADropReportsTheMissingRecords) {
+  begin();
   const std::string first = pay(1);
   move_on();
   const std::string second = pay(2);
-  EXPECT_THAT(run("statement b shop --from " + first, 1).err, HasSubstr("--archive"));
+  run("journal drop-history b --yes --before " + second);
+  move_on();
+  EXPECT_THAT(run("statement b shop --from " + first, 1).err, HasSubstr("drop-history"));
   EXPECT_EQ(fields_of(run("account list b --at " + first, 1), "outcome"), "past_missing");
-  EXPECT_THAT(run("statement b shop", 1).err, HasSubstr("missing the records 1 to"));
+  EXPECT_THAT(run("statement b shop --from 2020-01-01", 1).err,
+              HasSubstr("missing the records 1 to"));
   EXPECT_EQ(fields_of(run("statement b shop --from " + second), "payment balance"), "1; p2 3; 3");
   EXPECT_THAT(fields_of(run("payment show b p1"), "record_missing"), HasSubstr("past_missing"));
 }
@@ -212,7 +212,6 @@ TEST_F(CommandHistory, AnUpgradeKeepsTheHistoryAndTheFirstAnswers) {
   const std::string tar = "tar -xzf " + project_path("tests/stored/stopped.tar.gz") + " -C ";
   ASSERT_EQ(std::system((tar + place_.shm).c_str()), 0);
   place_.book = "stopped", place_.journal = place_.shm + "/journal-stopped";
-  place_.more_config = "archive = true\n";
   serve();
   EXPECT_EQ(fields_of(run("statement stopped kyoto"), "payment balance"), "0; yen 300; 300");
   const std::string again =

@@ -33,7 +33,7 @@ TEST_F(CommandLedger, AHoldIsCapturedInPartAndRefunded) {
   EXPECT_EQ(refusal("hold place b --id i --debit alice --amount 21 --ttl 7d"),
             "insufficient_available alice");
   EXPECT_EQ(ask("hold list b --account alice", "hold amount"), "h 80.00");
-  EXPECT_EQ(ask("status b", "holds_open window_seconds"), "1 86400.0");
+  EXPECT_EQ(ask("status b", "holds_open"), "1");
   EXPECT_EQ(ask("hold list b --account bob", "hold"), "");
   EXPECT_EQ(type("hold list b --sum --csv").out, "ledger,holds,held\nCZK,1,80.00\n");
   EXPECT_THAT(run({"hold", "list", "b"}).out, HasSubstr(" days"));

@@ -125,8 +125,7 @@ class CommandPastIndex : public testing::Test {
       .program = bench_.program(),
       .shm = bench_.directory(),
       .journal = disk_.path() + "/journal",
-      .limits = split_words("--accounts 8 --payments 90000 --sessions 4 --records 512"),
-      .more_config = "archive = true\n"};
+      .limits = split_words("--accounts 8 --payments 90000 --sessions 4 --records 512")};
   std::optional<DaemonProcess> daemon_;
   std::vector<std::string> moments_;
   uint64_t noise_ = 0;

@@ -36,8 +36,10 @@ TEST_F(CommandUsage, MessagesNameTheArgumentAndWhatWasExpected) {
   expect_usage({"create", "x", "--accounts", "1e3"}, {"--accounts", "whole number", "\"1e3\""});
   expect_usage({"create", "x", "--accounts", "-1"}, {"--accounts", "whole number"});
   expect_usage({"create", "x", "--accounts", "0"}, {"accounts 0", "expected 1 to"});
-  expect_usage({"create", "x", "--window", "24"}, {"--window", "90m", "\"24\""});
-  expect_usage({"create", "x", "--window", "999ms"}, {"window", "expected 1s to"});
+  expect_usage({"lease", "acquire", "b", "x", "--ttl", "24"}, {"--ttl", "90m", "\"24\""});
+  expect_usage({"create", "x", "--window", "24h"}, {"--window"});
+  expect_usage({"create", "x", "--payments-per-day", "5"}, {"--payments-per-day"});
+  expect_usage({"resize", "b", "--drop-history"}, {"--drop-history"});
   expect_usage({"create", "x", "--mode", "rw"}, {"--mode", "octal", "\"rw\""});
   expect_usage({"create", "x", "--owner", "no such user"}, {"--owner", "user"});
   expect_usage({"create", "x/y"}, {"name"});
@@ -71,7 +73,7 @@ TEST_F(CommandUsage, BooksAreListedAndMayBeCalledLikeSubcommands) {
   for (const char* name : {"demo", "list"}) {
     const Ended made =
         run({"--json", "create", name, "--payments", "9", "--records", "64", "--sessions", "2"});
-    EXPECT_EQ(made.object().at("window_seconds"), 86400);
+    EXPECT_EQ(made.object().at("payments"), 9);
     EXPECT_EQ(run({"ledger", "--json", "open", name, "pay", "--scale", "0"}).object().at("ledger"),
               "pay");
   }

@@ -107,7 +107,7 @@ TEST_F(BookPermissions, TheConfigurationWinsOverWhatWasRecorded) {
 // As release 185c9c6 left journals, and as one of root's looks to the service's user.
 TEST_F(BookPermissions, UnattainableRecordedOwnershipOnlyCausesAWarning) {
   serve(0, "owner = \"0\"\ngroup = \"0\"\nmode = \"0660\"\n");
-  for (const auto& entry : fs::directory_iterator(journal()))
+  for (const auto& entry : fs::recursive_directory_iterator(journal()))
     ASSERT_EQ(chown(entry.path().c_str(), kUnprivileged, kUnprivileged), 0);
   ASSERT_EQ(chown(journal().c_str(), kUnprivileged, kUnprivileged), 0);
   ASSERT_TRUE(fs::remove(arena_file()));

@@ -93,6 +93,15 @@ TEST_F(DaemonConfig, DeletedKeysAreListedAndOtherwiseIgnored) {
               HasSubstr("journal.forward: unknown key"));
 }
 
+TEST_F(DaemonConfig, TheKeysOfWindowsAndOfTheArchiveLoadWithoutEffect) {
+  const Config config = must(
+      read(kLeast + std::string("archive = false\n[arena]\nwindow = '36h'\npayments_per_day = 5\n")));
+  EXPECT_EQ(config.create.payments, CreateOptions{}.payments);
+  std::vector<std::string_view> keys;
+  for (const auto& deleted : config.deleted_keys) keys.push_back(deleted.key);
+  EXPECT_THAT(keys, testing::UnorderedElementsAre("arena.payments_per_day", "arena.window", "journal.archive"));
+}
+
 // These are the keys that `casbook init` of any release has written.
 TEST_F(DaemonConfig, AStoredFileOfInitLoads) {
   const Config config = must(read(R"(
@@ -142,7 +151,6 @@ book = "till"
 directory = "/mnt/huge"
 accounts = 1000
 payments = 2000
-window = "36h"
 leases = 3
 ledgers = 4
 sessions = 5
@@ -167,7 +175,6 @@ level = "warn"
   EXPECT_EQ(config.create.directory, "/mnt/huge");
   EXPECT_EQ(config.create.accounts, 1000u);
   EXPECT_EQ(config.create.payments, 2000u);
-  EXPECT_EQ(config.create.window, std::chrono::hours(36));
   EXPECT_EQ(config.create.leases, 3u);
   EXPECT_EQ(config.create.ledgers, 4u);
   EXPECT_EQ(config.create.sessions, 5u);
@@ -195,13 +202,7 @@ TEST_F(DaemonConfig, ARefusalNamesFileLineKeyAndWhatWasExpected) {
       {"[arena]\naccounts = -1\n", ":5: arena.accounts: expected a whole number, got -1"},
       {"[arena]\naccounts = 1.5\n", ":5: arena.accounts: expected a whole number"},
       {"[arena]\naccounts = 0\n", ":5: arena.accounts: expected 1 to 268435456, got 0"},
-      {"[arena]\npayments_per_day = 0\n", ":5: arena.payments_per_day: expected 1 to"},
-      {"[arena]\npayments = 5\npayments_per_day = 5\n",
-       ":5: arena.payments: cannot be combined with arena.payments_per_day"},
       {"[arena]\nsessions = 1025\n", ":5: arena.sessions: expected 1 to 1024, got 1025"},
-      {"[arena]\nwindow = \"10\"\n", ":5: arena.window: expected a duration like"},
-      {"[arena]\nwindow = \"10ms\"\n",
-       ":5: arena.window: expected 1s to 36600d, or forever, got 10ms"},
       {"[arena]\nmode = 640\n", ":5: arena.mode: expected an octal mode"},
       {"[arena]\nmode = \"0999\"\n", ":5: arena.mode: expected an octal mode"},
       {"[arena]\nowner = \"no such user\"\n", ":5: arena.owner: expected the name or number"},

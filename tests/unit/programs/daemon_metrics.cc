@@ -85,15 +85,12 @@ TEST_F(DaemonMetrics, CountsItsOwnScrapes) {
     EXPECT_NE(get_page(server->port(), "/metrics").find(line), std::string::npos) << line;
 }
 
-TEST_F(DaemonMetrics, TellsHowFullTheWindowOfPaymentIdsIs) {
+TEST_F(DaemonMetrics, TellsHowFullTheTableOfPaymentIdsIs) {
   const Account a = book_.open_with("a", 100);
   for (int i = 0; i < 99; ++i)
     must(book_.session.pay(Payment(book_.fresh_id()).debit(a, 1).credit(book_.world, 1)));
   auto figures = scrape();
   EXPECT_EQ(figures["casbook_payment_window_fill_ratio{book=\"book\"}"], "0.5");
-  EXPECT_NEAR(std::stod(figures["casbook_payments_sustained_per_second{book=\"book\"}"]),
-              200 / 86400.0, 1e-9);
-  EXPECT_EQ(figures.count("casbook_payment_window_full_seconds{book=\"book\"}"), 1u);
 }
 
 TEST_F(DaemonMetrics, TellsHowFullTheTablesAreAndWhatWasRefusedWithoutARecord) {

@@ -7,7 +7,6 @@
 #include "support/dated_id.h"
 #include "support/places.h"
 #include "support/small_book.h"
-#include "unit/support/aging.h"
 #include "unit/support/interruption.h"
 
 namespace casbook::daemon_resize_test {
@@ -53,7 +52,7 @@ class ResizedBook : public testing::Test {
         .debit(accounts_[0], 1'000'000)
         .credit(book_.world, 1'000'000);
   }
-  Result<daemon::Resized> resize(const NewLimits& limits) const {
+  Result<void> resize(const NewLimits& limits) const {
     return daemon::resize(book_.directory.path(), "book", limits);
   }
 
@@ -91,15 +90,14 @@ class ResizedBook : public testing::Test {
 TEST_F(ResizedBook, KeepsAllContentAtAnySize) {
   const NewLimits sizes[] = {{.accounts = 5000, .payments = 4000, .leases = 200, .ledgers = 60},
                              {.accounts = 14, .payments = 220, .leases = 1, .ledgers = 2},
-                             {.sessions = 2, .records = 5000, .window = std::chrono::hours(48)},
-                             {.payments_per_day = 300}};
+                             {.sessions = 2, .records = 5000},
+                             {.payments = 3000}};
   for (const NewLimits& limits : sizes) {
     must(resize(limits));
     expect_everything();
   }
   const BookStatus status = book_.attach().status();
   EXPECT_EQ(status.accounts_max, 14u) << "what is not given stays";
-  EXPECT_EQ(status.window, std::chrono::hours(48));
   EXPECT_GE(status.records_max, 5000u);
   EXPECT_EQ(status.payments_max_long_ids, 600u);
 }
@@ -211,63 +209,50 @@ TEST_F(ResizedBook, StaysConsistentIfALeaseHoldersAttachmentSlotIsDropped) {
   EXPECT_THAT(book_.attach().check().problems, testing::IsEmpty());
 }
 
-// Ids with a date that had left the book before stay refused, wherever they would stand now.
-TEST(ResizedWindow, StillRefusesEvictedDatedIds) {
-  SmallBook book({.accounts = 8,
-                  .payments = 24,
-                  .window = std::chrono::hours(1),
-                  .leases = 1,
-                  .ledgers = 2,
-                  .sessions = 4,
-                  .records = 256});
+TEST(FullBook, TakesNewIdsAfterAResizeAndReplaysAllEarlierOnes) {
+  CreateOptions options = small_options();
+  options.payments = 24;
+  SmallBook book(options);
   const Account a = book.open("a");
-  const auto pay = [&](Session& session, const PaymentId& id) {
-    return session.pay(Payment(id).debit(book.world, 1).credit(a, 1));
+  const int64_t now_ms = base::wall_clock_ms();
+  const auto pay = [&](Session& session, uint64_t number) {
+    return session.pay(Payment(uuid_v7(now_ms, number)).debit(book.world, 1).credit(a, 1));
   };
-  std::vector<PaymentId> old;
-  for (uint64_t round = 0; round < 40; ++round) {
-    for (uint64_t i = 0; i < 8; ++i) {
-      old.push_back(uuid_v7(base::wall_clock_ms(), old.size()));
-      must(pay(book.session, old.back()));
-    }
-    step_time(20 * 60'000);
-  }
+  uint64_t paid = 0;
+  while (paid < 1000 && pay(book.session, paid)) ++paid;
+  step_time(400 * int64_t{86'400'000});
+  ASSERT_EQ(code_of(pay(book.session, paid)), Code::payment_window_full) << "no ID expires";
   must(daemon::resize(book.directory.path(), "book", {.payments = 1000}));
   Book next = book.attach();
   Session session = must(next.open_session(Level::memory));
-  const Amount before = must(next.balance(a)).available;
-  uint64_t refused = 0;
-  for (const PaymentId& id : old) {
-    const auto again = pay(session, id);
-    refused += code_of(again) == Code::payment_too_old;
-    EXPECT_TRUE(!again || again->replayed);
-  }
-  EXPECT_GT(refused, 0u);
-  EXPECT_EQ(must(next.balance(a)).available, before);
-  EXPECT_TRUE(pay(session, uuid_v7(base::wall_clock_ms(), 99'999)));
+  for (uint64_t number = 0; number <= paid; ++number)
+    EXPECT_EQ(must(pay(session, number)).replayed, number < paid) << number;
+  EXPECT_EQ(must(next.balance(a)).available, static_cast<Amount>(paid + 1));
 }
 
 // tests/stored/README.md has what it is.
-TEST(StoredBook, IsUpgradedWhole) {
+TEST(StoredBook, IsUpgradedWholeOnceItsTwinAccountIsRenamed) {
   const ScratchDirectory directory;
   const std::string unpack = "gzip -dc " + project_path("tests/stored/casbook.older.gz") + " > " +
                              directory.path() + "/casbook.older";
   ASSERT_EQ(std::system(unpack.c_str()), 0);
-  const auto balances = [&] {
-    const BookSnapshot all = must(must(Book::observe("older", directory.path())).snapshot());
-    std::vector<std::pair<uint32_t, Amount>> list;
-    list.reserve(all.accounts.size());
-    for (const auto& line : all.accounts) list.emplace_back(line.account.index, line.available);
-    return list;
-  };
-  const auto before = balances();
-  ASSERT_GT(before.size(), 2u);
-  const daemon::Resized done = must(daemon::upgrade(directory.path(), "older"));
-  EXPECT_EQ(done.old_format, 7u);
-  EXPECT_EQ(done.format, 10u);
-  EXPECT_EQ(balances(), before);
-  EXPECT_TRUE(must(Book::observe("older", directory.path())).check().ok);
-  EXPECT_EQ(must(daemon::upgrade(directory.path(), "older")).old_format, 10u) << "nothing to do";
+  const daemon::Config config{.book = "older", .create = {.directory = directory.path()}};
+  EXPECT_EQ(code_of(Book::observe("older", directory.path())), Code::format_older);
+  EXPECT_EQ(code_of(daemon::upgrade(config, {})), Code::account_exists);
+  ASSERT_EQ(must(daemon::upgrade(config, {"5B0E7C1A94D24F3E8A67C20F9BE1D354=twin"})), 7u);
+  const Book book = must(Book::observe("older", directory.path()));
+  std::vector<Amount> balances;
+  for (const BookSnapshot all = must(book.snapshot()); const auto& line : all.accounts)
+    balances.push_back(line.available);
+  EXPECT_THAT(balances, testing::ElementsAre(-1100, 0, 0, 0, 1100, 0));
+  EXPECT_EQ(must(book.find_account(account_id("twin"))).index, 2u);
+  // Each of these was paid in another spelling.
+  for (const char* id :
+       {"11111111-aaaa-4bbb-8ccc-dddddddddddd", "22222222-aaaa-4bbb-8ccc-dddddddddddd",
+        "33333333-aaaa-4bbb-8ccc-dddddddddddd", "01ARZ3NDEKTSV4RRFFQ69G5FA1", "7300481", "order 1"})
+    EXPECT_TRUE(book.lookup(payment_id(id))) << id;
+  EXPECT_TRUE(book.check().ok);
+  EXPECT_EQ(must(daemon::upgrade(config, {})), arena::kFormatVersion) << "nothing to do";
 }
 
 }  // namespace

@@ -85,7 +85,7 @@ TEST(CommitPointsOfPayments, AreThoseOfTheirPath) {
 // Of the journal and its daemon: crash/daemon_death.cc, which has a list of its own; and of a
 // book's file that is removed: crash/lost_file.cc, or resized: crash/resize.cc. The points of
 // spills and forwarded calls are struck by python/test_spill.py and python/test_forwarding.py.
-// Those of a conversion need a stored book: crash/upgrade.cc.
+// Those of a conversion need a stored book: python/test_stored_hosts.py.
 bool is_of_the_daemon(std::string_view name) {
   for (const std::string_view prefix :
        {"segment_", "entry_", "serve_", "recover_", "checkpoint_", "apply_", "replace_",

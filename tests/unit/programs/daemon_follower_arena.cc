@@ -126,7 +126,8 @@ TEST_F(FollowerRebuild, AJournalThatEndsBeforeIsAnError) {
 TEST_F(FollowerRebuild, WithoutALogIsOfTheGivenGeometry) {
   CreateOptions options = small_options();
   options.directory = directory_.path();
-  const auto request = must(api::plan_arena("book", options, 4711));
+  auto request = must(api::plan_arena("book", options));
+  request.geometry.hash_seed = 4711;
   const journal::Replayed built =
       must(rebuild_follower(FaultyStorage(1), request, directory_.path(), 0));
   EXPECT_EQ(built.last, Position{});

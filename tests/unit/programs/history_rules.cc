@@ -13,7 +13,7 @@ using history::RangeSet;
 using history::StoredRanges;
 
 StoredRanges hold_from(uint64_t lsn) {
-  return {.is_archiving = true, .committed_lsn = 1000, .held = {{lsn, UINT64_MAX}}};
+  return {.committed_lsn = 1000, .held = {{lsn, UINT64_MAX}}};
 }
 
 TEST(HistoryRules, RecordsAreAbsentOnlyIfEveryMemberHasReportedSo) {
@@ -43,8 +43,6 @@ TEST(HistoryRules, ACopyIsTheLastOneUnlessAnotherIsKnownToBeSound) {
   EXPECT_EQ(find_last_copies(leaving, {hold_from(1), std::nullopt}), RangeSet{});
   EXPECT_EQ(find_last_copies(leaving, {damaged, hold_from(101)}), (RangeSet{{40, 100}}));
   EXPECT_EQ(find_last_copies(leaving, {std::nullopt, std::nullopt}), (RangeSet{{1, 1005}}));
-  leaving.is_archiving = false;
-  EXPECT_EQ(find_last_copies(leaving, {hold_from(101)}), RangeSet{});
 }
 
 TEST(HistoryRules, ASilentHostMayHaveWhateverIsNeitherAbsentNorDropped) {
@@ -54,18 +52,16 @@ TEST(HistoryRules, ASilentHostMayHaveWhateverIsNeitherAbsentNorDropped) {
   own.dropped_lsn = 20;
   own.absent = {{61, 100}};
   EXPECT_EQ(find_last_copies({}, {own}), (RangeSet{{21, 60}}));
-  own.is_archiving = false;
-  EXPECT_EQ(find_last_copies({}, {own}), RangeSet{});
 }
 
 TEST(HistoryRules, StoredRangesAreDecodedOnlyIfCompleteAndOrdered) {
-  const StoredRanges sent{true, 900, 4, {{5, 9}, {20, UINT64_MAX}}, {{5, 6}}, {{10, 19}}};
+  const StoredRanges sent{900, 4, {{5, 9}, {20, UINT64_MAX}}, {{5, 6}}, {{10, 19}}, 77};
   std::vector<uint64_t> words = history::encode_stored_ranges(sent);
   const auto bytes = std::as_bytes(std::span(words));
   EXPECT_EQ(history::decode_stored_ranges(bytes), sent);
   for (size_t size = 0; size < bytes.size(); ++size)
     EXPECT_FALSE(history::decode_stored_ranges(bytes.first(size))) << size;
-  for (const size_t word : {1, 2, 3, 4, 5}) {
+  for (const size_t word : {0, 1, 3, 4, 5}) {
     const uint64_t sound = std::exchange(words[word], UINT64_MAX);
     EXPECT_FALSE(history::decode_stored_ranges(bytes)) << word;
     words[word] = sound;

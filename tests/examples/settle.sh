@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A settlement job that pays each merchant's balance to the account "bank", once a day. It is safe to start it
-# twice, or to kill and restart it, while that day's payment IDs are still in the book's window.
+# twice, or to kill and restart it.
 #
 #   settle.sh BOOK DAY MERCHANT...
 set -euo pipefail

@@ -1,10 +1,8 @@
 """Stamps, CASBOOK.ENDATTEMPTS and CASBOOK.ASYNC, on which the client is built."""
-import itertools
 import signal
 
 from cases import BookCase, payment
 from harness.wire import fields
-from scene import until
 
 
 class Stamps(BookCase):
@@ -23,13 +21,6 @@ class Stamps(BookCase):
         self.assertEqual(fields(self.redis(f"{payment('p')} STAMP {self.read_stamp()}"))["replayed"], 0)
         self.assertEqual(fields(self.redis("CASBOOK.ENDATTEMPTS p"))["used"], 1)
         self.assertEqual(fields(self.redis(f"{payment('p')} STAMP {stamp}"))["replayed"], 1)
-
-    def test_a_stamp_expires_with_the_id_window(self):
-        self.host.casbook("resize b --window 1s")
-        stamp = until(lambda: (identity := fields(self.redis("CASBOOK.IDENTITY 1")))["window_ms"] == "1000" and identity)["position"]
-        self.assertEqual(fields(self.redis(f"{payment('first')} STAMP {stamp}"))["replayed"], 0)
-        ids = itertools.count()
-        until(lambda: "wait_cancelled" in self.redis(f"{payment(next(ids))} STAMP {stamp}"))
 
     def test_the_end_of_attempts_waits_for_its_level(self):
         self.host.daemon.pause()

@@ -97,7 +97,7 @@ class Chaos(Case):
                                             payments=200_000, holds=20_000, records=4096)
         self.deployment.start_etcd()
         for group in GROUPS:
-            self.deployment.start_group(group, has_archive=True)
+            self.deployment.start_group(group)
             self.deployment.groups("add", group, *self.deployment.gateways(group))
         self.customers = [Customer(n, seed, self.deployment.gateways()) for n in range(6)]
         for customer in self.customers:

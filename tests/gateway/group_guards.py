@@ -11,10 +11,8 @@ class Settings(ClusterCase):
     def test_a_book_with_other_settings_is_not_added(self) -> None:
         self.one.open_accounts()
         self.groups(f"add 1 {self.start_gateway(self.one).endpoint}")
-        self.resize(self.two, "--window 1s")
         self.two.casbook("ledger open b EUR --scale 3")
         refusal = self.groups(f"add 2 {self.start_gateway(self.two).endpoint}", 2)
-        self.assertIn("the window is 24h in group 1 but 1s in group 2", refusal)
         self.assertIn("the scale of ledger EUR is 2 in group 1 but 3 in group 2", refusal)
         bare = Host(self)
         bare.create()
@@ -22,18 +20,21 @@ class Settings(ClusterCase):
                       self.groups(f"add 2 {self.start_gateway(bare).endpoint}", 2))
         self.assertEqual(len(self.rows("show")), 1)
 
-    def test_no_slot_moves_after_a_resize_has_made_the_windows_differ(self) -> None:
+    def test_no_slot_moves_while_the_scales_of_a_ledger_differ(self) -> None:
         self.found()
-        self.resize(self.two, "--window 1s")
-        mismatch = "the window is 24h in group 1 but 1s in group 2"
+        for host in self.hosts:
+            host.gateway.pause()  # or it would copy the ledger to the other group
+        for scale, host in enumerate(self.hosts):
+            host.casbook(f"ledger open b JPY --scale {scale}")
+        for host in self.hosts:
+            host.gateway.send_signal(signal.SIGCONT)
+        mismatch = "the scale of ledger JPY is 0 in group 1 but 1 in group 2"
         until(lambda: mismatch in self.groups("show", None))
         self.assertIn(mismatch, self.groups("apply --drain 1", 2))
         self.assertIn(mismatch, self.groups("audit", None))
-        self.want_slots((0, 16383, 2))  # as if the resize had come after the plan
+        self.want_slots((0, 16383, 2))  # as if the ledger had come after the plan
         self.one.gateway.expect(f"event=move_failed.*{mismatch}")
         self.assertEqual(self.rows("show")[0]["slots"], 8192)
-        self.resize(self.two, "--window 24h")
-        until(lambda: '"slots":16384' in self.groups("show --json", None))
 
     def test_a_ledger_that_is_opened_later_gets_one_scale(self) -> None:
         self.found()

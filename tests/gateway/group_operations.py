@@ -59,12 +59,6 @@ class Backups(RestoreCase):
         self.assert_mute(self.one)
 
 
-class ArchivingHost(Host):
-    def __init__(self, case):
-        super().__init__(case)
-        self.configure_table("journal", archive=True)
-
-
 class Losses(RestoreCase):
     def lose_after_backup(self):
         """Group 1 is restored to when the payments "open" and "refused" were waiting for group 2."""
@@ -109,10 +103,9 @@ class Losses(RestoreCase):
 
     def test_a_gap_in_one_group_hides_no_payment_of_another(self):
         fields(self.ask(payment("inside", "1", BANK, BOB)))
-        backup = self.back_up(self.one)
-        self.stop(self.one)
-        self.one = self.restore(backup)
-        self.groups(f"reconcile 1 {self.one.gateway.endpoint}")
+        self.one.gateway.stop()
+        self.one.lose_history()
+        self.start_gateway(self.one.start())
         self.assert_refused(self.ask(f"CASBOOK.REFUND back EUR OF funds ACCOUNT {ALICE}"), "past_missing")
         show = f"payment show redis://{self.two.gateway.endpoint}"
         self.assertEqual([self.two.ask_one(f"{show} {id}")["outcome"] for id in ("inside", "other")],
@@ -178,8 +171,6 @@ class StrandedPayments(RestoreCase):
 
 
 class WholeLosses(RestoreCase):
-    host_class = ArchivingHost
-
     def test_a_reconciliation_restores_fees_payers_holds_and_refunded_sums(self):
         fields(self.ask(payment("sale", "10", BANK)))
         fields(self.ask(f"CASBOOK.HOLD auth EUR DEBIT {ALICE} 6 TTL forever"))

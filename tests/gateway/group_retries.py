@@ -178,8 +178,6 @@ class AfterJoining(ClusterCase):
         self.assertEqual((self.funds(ALICE), self.funds(BANK)), ("11.00/0.00", "-18.00/7.00"))
 
     def test_an_open_hold_from_before_is_recognised_after_its_slot_has_moved(self) -> None:
-        for host in self.hosts:
-            self.resize(host, "--window 1s")
         self.one.open_accounts()
         request = f"CASBOOK.HOLD h EUR DEBIT {BANK} 5 TTL forever"
         first = fields(self.start_gateway(self.one).connect()(request))

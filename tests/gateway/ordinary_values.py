@@ -49,7 +49,6 @@ class OneHost(Case):
     def setUp(self):
         super().setUp()
         self.host = GrowingHost(self)
-        self.host.configure_table("journal", archive=True)
         sell(self.host.start())
 
     def test_zero_amounts_and_long_ids_survive_reboot_resize_and_restore(self):

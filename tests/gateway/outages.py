@@ -229,8 +229,7 @@ class AnyHost(ForwardingCase):
 
 
 class GrowingHost(ForwardingHost):
-    arena_limits = {**Host.arena_limits, "window": "forever", "memory_max": "1GiB", "accounts": 16, "holds": 1000,
-                    "leases": 8}
+    arena_limits = {**Host.arena_limits, "memory_max": "1GiB", "accounts": 16, "holds": 1000, "leases": 8}
 
 
 class GrowingCluster(ForwardingCase):

@@ -1,9 +1,6 @@
 """CASBOOK.PAY and the other commands on money."""
-import itertools
-
-from cases import BookCase, Case, Host, payment
+from cases import BookCase, payment
 from harness.wire import fields
-from scene import until
 
 
 class Payments(BookCase):
@@ -99,25 +96,3 @@ class Payments(BookCase):
         self.assertEqual(fields(self.redis("CASBOOK.PAYMENT 1"))["postings"][0], ["debit", "bank", "1.00", "EUR"])
         self.assertEqual([fields(self.redis("CASBOOK.REFUND r EUR OF 1"))["replayed"] for _ in range(2)], [0, 1])
         self.assertEqual(self.available("alice"), "2.00")
-
-
-class LateDuplicates(Case):
-    def test_a_refused_copy_leaves_the_sale_refundable(self) -> None:
-        host = Host(self)
-        host.config.write_text(host.config.read_text().replace("payments = 20000", "payments = 200"))
-        host.configure_table("arena", window="1s", holds=99)
-        host.start()
-        host.open_accounts()
-        redis, numbers = host.start_gateway().connect(), itertools.count()
-        sale = payment("sale", "1", "alice", "shop")
-        redis(payment("funds"))
-        self.assertEqual(fields(redis(sale))["replayed"], 0)
-
-        def is_judged_anew() -> bool:
-            for _ in range(50):
-                redis(payment(next(numbers), payee="shop"))
-            return "insufficient_available" in str(redis(sale))
-
-        until(is_judged_anew)
-        until(lambda: "payment_window_full" not in str(redis("CASBOOK.REFUND r EUR OF sale")))
-        self.assertEqual(fields(redis("CASBOOK.BALANCE alice"))["available"], "1.00")

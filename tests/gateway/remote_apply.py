@@ -6,7 +6,7 @@ import shutil
 import signal
 from typing import Any
 
-from cases import CASBOOK, BookCase, Case, Gateway, Host
+from cases import CASBOOK, BookCase, Case, Host
 from doubts import confirming_options, has_doubts
 from groups import ClusterCase
 from payment_files import HEADER, Transfer, batch, message
@@ -255,45 +255,35 @@ class Messages(ApplyCase):
         self.assert_refused(self.redis("CASBOOK.FILEWRITE 9 0 x"), "blocks of 88 bytes")
 
 
-class ForgetfulHost(Host):
-    arena_limits = {**Host.arena_limits, "payments": 1000, "window": "1s"}
+class SmallHost(Host):
+    arena_limits = {**Host.arena_limits, "payments": 1000}
 
 
-def pay_until_forgotten(gateway: Gateway, name: str, payer: str, payee: str) -> None:
-    wire, numbers = gateway.connect(), itertools.count()
+def pay_until_spilled(host, payer, payee):
+    """Pays until the earlier IDs are on disk, and other IDs have taken their places in the table."""
+    wire, numbers = host.gateway.connect(), itertools.count()
 
-    def is_forgotten() -> bool:
-        wire("CASBOOK.PAYBATCH EUR 20 " + " ".join(f"x{next(numbers)} {payer} {payee} 1" for _ in range(20)))
-        return wire("CASBOOK.USED", name) == [0]
+    def is_spilled():
+        for _ in range(25):
+            wire("CASBOOK.PAYBATCH EUR 20 " + " ".join(f"x{next(numbers)} {payer} {payee} 1" for _ in range(20)))
+        return next(numbers) > 5000 and any(host.journal.glob("ids/*.ids"))
 
-    until(is_forgotten)
+    until(is_spilled)
 
 
 class OldPayments(Case):
-    def test_rows_that_were_paid_before_the_window_refuse_the_file(self) -> None:
-        host = ForgetfulHost(self).start()
+    def test_a_row_whose_id_is_on_disk_is_replayed(self) -> None:
+        host = SmallHost(self).start()
         host.open_accounts()
-        gateway = start_with_users(host)
-        url, path = url_of(gateway), self.folder / "rows"
+        url, path = url_of(start_with_users(host)), self.folder / "rows"
         path.write_text(HEADER + "\nold,bank,alice,5,EUR\n")
         casbook(f"apply B {path}", url, 0)
-        pay_until_forgotten(gateway, "old", "bank", "shop")
+        pay_until_spilled(host, "bank", "shop")
         path.write_text(HEADER + "\nold,bank,alice,5,EUR\nnew,bank,alice,1,EUR\n")
-        self.assertRegex(casbook(f"apply B {path}", url, 2).stderr, 'payment "old" was paid at .* 1 of the 2 rows')
-        self.assertIn("--paid-before pay", casbook(f"apply B {path}", url_of(gateway, user="blind"), 3).stderr)
+        summary = ask(f"apply B {path}", url, 0)
+        self.assertEqual((summary["executed"], summary["replayed"]), (1, 1))
         self.assertEqual(ask("payment show B old", url)["outcome"], "executed")
-        until(lambda: ask(f"apply B {path} --paid-before skip", url, 1)["reasons"] == {"payment_too_old": 1})
         self.assertEqual(ask("balance B alice", url)["available"], "6.00")
-
-
-class LateRetries(Case):
-    def test_a_payment_in_doubt_is_not_sent_again_after_half_the_window(self) -> None:
-        host = ForgetfulHost(self).start()
-        host.open_accounts()
-        url = url_of(start_with_users(host))
-        host.daemon.end(signal.SIGKILL)
-        refused = casbook("pay B --id late --debit bank --credit alice --amount 1 --timeout 50s", url, 4)
-        self.assertIn("half the book's window", refused.stderr)
 
 
 class AcrossGroups(ClusterCase):
@@ -382,17 +372,15 @@ class RecentCrossings(ClusterCase):
 
 
 class OldCrossings(ClusterCase):
-    host_class = ForgetfulHost
+    host_class = SmallHost
 
-    def test_a_row_that_was_paid_across_groups_before_the_window_refuses_the_file(self) -> None:
+    def test_a_row_that_was_paid_across_groups_is_replayed_from_disk(self) -> None:
         self.found()
         url, path = url_of(self.one.gateway), self.folder / "rows"
         path.write_text(HEADER + "\nold,bank,alice,5,EUR\n")
         casbook(f"apply B {path}", url, 0)
-        pay_until_forgotten(self.two.gateway, "old", "bank", "bob")
-        self.assertIn("--paid-before pay", casbook(f"apply B {path}", url, 2).stderr)
-        casbook("pay B --id old --debit shop --credit bob --amount 1", url, 0)  # The other group now has the ID.
-        self.assertIn("--paid-before pay", casbook(f"apply B {path}", url, 2).stderr)
+        pay_until_spilled(self.two, "bank", "bob")
+        self.assertEqual(ask(f"apply B {path}", url, 0)["replayed"], 1)
         self.assertEqual(ask("balance B alice", url)["available"], "5.00")
 
     def test_a_sale_with_a_fee_is_recognised_by_url_and_on_the_host(self) -> None:
@@ -400,8 +388,8 @@ class OldCrossings(ClusterCase):
         url, path = url_of(self.one.gateway), self.folder / "rows"
         path.write_text(HEADER + ",postings\nold,bank,,5,EUR,3\nold,,alice,4,EUR,3\nold,,bob,1,EUR,3\n")
         casbook(f"apply B {path}", url, 0)
-        pay_until_forgotten(self.two.gateway, "old", "bank", "bob")
+        pay_until_spilled(self.two, "bank", "bob")
         self.groups("apply --drain 1")
         for book in url, self.two:
-            self.assertIn("--paid-before pay", casbook(f"apply B {path}", book, 2).stderr)
+            self.assertEqual(ask(f"apply B {path}", book, 0)["executed"], 0)
         self.assertEqual(ask("balance B alice", url)["available"], "4.00")

@@ -88,14 +88,13 @@ class OneHost(BookCase):
 
 
 class OldRecords(Case):
-    def serve(self, archive):
+    def serve(self):
         host = Host(self)
-        host.configure_table("journal", archive=archive)
         host.start().open_accounts()
         return host, host.start_gateway().connect()
 
     def test_a_cursor_outlasts_the_ring_a_resize_and_a_reboot_but_not_a_restore(self):
-        host, redis = self.serve(archive=True)
+        host, redis = self.serve()
         ids = [f"p{n}" for n in range(12000)]
         pay_many(redis, ids[:10])
         early, _ = follow(redis, 0, 10)
@@ -119,10 +118,9 @@ class OldRecords(Case):
         self.assertEqual(follow(redis, early, 1, "COUNT 1")[1], ["p10"])
 
     def test_a_gap_is_an_error(self):
-        host, redis = self.serve(archive=False)
+        host, redis = self.serve()
         pay_many(redis, ["lost"])
-        host.daemon.stop()
-        host.casbook("resize b --payments 30000 --drop-history")
+        host.lose_history()
         host.start()
         until(lambda: isinstance(redis(payment("kept")), list))
         self.assert_refused(redis("CASBOOK.FOLLOW 0"), "past_missing")

@@ -29,15 +29,15 @@ class History(Scene):
         self.model = self.all.model
         self.traffic = Traffic(self.model, random.Random(seed))
         self.open_accounts()
-        with self.all.stage("in the window") as guards:
+        with self.all.stage("in memory") as guards:
             self.send_first_uses(guards)
             self.send_random(guards)
             for requests in self.traffic.draw_malformed():
                 self.all.send(*requests, case="malformed request")
             self.read_accounts()
-        self.leave_window()
-        with self.all.stage("after the window") as guards:
-            self.send_second_uses()
+        self.cluster.spill_ids()
+        with self.all.stage("after a spill") as guards:
+            self.send_late_requests()
             self.send_random(guards)
             self.read_accounts()
         self.cluster.lose_history()
@@ -66,7 +66,7 @@ class History(Scene):
             credits = [Posting(account, 10000) for account in others]
             send(Request("payment", f"funds-{ledger}", (Posting(bank, -10000 * len(others)), *credits), ledger=ledger))
         send(*(Request("payment", f"funds-{account}", transfer("bank", account, 800)) for account in ("guest", "wallet")))
-        (self.first_sale,) = send(SALE)
+        (self.sale,) = send(SALE)
         send(RENT)
         send(STAY)
         send(Request("hold_change", "longer", related="stay", amount=150))
@@ -82,22 +82,21 @@ class History(Scene):
         send(Request("refund", "of-nothing", transfer("outlet", "bank", 1), "unknown"))
         send(Request("hold_void", "again", related="car"), Request("refund", "of-nothing", related="unknown"))
 
-    def send_second_uses(self) -> None:
+    def send_late_requests(self) -> None:
         send = self.all.send
         send(STAY)
         send(replace(STAY, postings=(Posting("guest", -150),)))
-        send(RENT)  # It is refused this time, and its first use can still be refunded.
+        (rent,) = send(RENT)
         send(Request("refund", "rebate", transfer("outlet", "guest", 5), "rent"))
-        (second_sale,) = send(replace(SALE, postings=transfer("bank", "outlet", 400)))
-        refund = Request("refund", "back", related="sale")
+        send(replace(SALE, postings=transfer("bank", "outlet", 400)))
+        refund = Request("refund", "back", related="sale", amount=400)
         send(refund)
-        send(replace(refund, position=second_sale.position))
-        send(replace(refund, position=self.first_sale.position), case="refund of the other use")
-        send(replace(refund, id="cent", amount=1, position=self.first_sale.position))
-        send(replace(refund, position=self.first_sale.position), case="refund of the other, partly refunded use")
-        for id, position in ("sale", 0), ("sale", self.first_sale.position), ("rent", 0), ("rent", second_sale.position):
+        send(replace(refund, position=self.sale.position))
+        send(replace(refund, id="cent", amount=1, position=self.sale.position))
+        send(replace(refund, id="astray", position=rent.position))
+        for id, position in ("sale", 0), ("sale", self.sale.position), ("rent", 0), ("rent", self.sale.position):
             self.all.read("find", id, position)
-        self.before_gap = [refund, replace(refund, id="part", amount=3, position=self.first_sale.position),
+        self.before_gap = [refund, replace(refund, id="part", amount=3, position=self.sale.position),
                            Request("refund", "discount", related="rent", amount=3),
                            Request("payment", "tip", transfer("outlet", "bank", 7), options="balancing"),
                            Request("hold_change", "shorter", related="stay", amount=100),
@@ -113,9 +112,8 @@ class History(Scene):
             self.all.read("find", id, 0)
             self.all.send(Request("refund", "too-late", related=id))
             self.all.send(Request("refund", "too-late", transfer("outlet", "bank", 1), id))
-        for sale in self.first_sale, self.model.find("sale"):
-            self.all.read("find", "sale", sale.position)
-            self.all.send(Request("refund", "too-late", related="sale", position=sale.position))
+        self.all.read("find", "sale", self.sale.position)
+        self.all.send(Request("refund", "too-late", related="sale", position=self.sale.position))
         self.all.read("statement", "alice", 1)
         self.all.read("follow", "alice", 0)
 
@@ -139,9 +137,3 @@ class History(Scene):
             self.all.read("holds", account)
             self.all.read("statement", account, from_ms)
             self.all.read("follow", account, after)
-
-    def leave_window(self) -> None:
-        """The window is short only between two stages, so that the model always knows which IDs the book has."""
-        self.cluster.forget_ids([entry.request.id for entry in self.model.ids.values()])
-        self.model.ids.clear()
-        self.model.holds = {id: hold for id, hold in self.model.holds.items() if hold.state == "open"}

@@ -219,7 +219,7 @@ class Apply(Program):
         with file.open("w", encoding="utf-8") as out:
             csv.writer(out).writerows([[*syntax.Apply.COLUMNS.split(), "link_id"], *rows])
         os.utime(file, (0, 0))  # apply waits for more rows in a file that was just written
-        status, (summary,) = self.run("apply", f"{file} --rejects {rejects} --paid-before pay {options}")
+        status, (summary,) = self.run("apply", f"{file} --rejects {rejects} {options}")
         self.last = rows, self.last
         if status == 0:
             assert sorted((summary[executed], summary[replayed])) == [0, len(rows)], self.last

@@ -61,7 +61,7 @@ class Traffic:
         return [Request("hold_void", self._choose_hold()[0], ledger=self._ledger)]
 
     def _again(self) -> list[Request]:
-        """Returns a retry, or a second use of IDs that have left the window."""
+        """Returns a retry."""
         commit = self.chance.choice(self._own_entries()).commit
         requests = [entry.request for entry in self.model.log if entry.commit == commit]
         guards = self.guards if self.model.find(requests[0].id) else []

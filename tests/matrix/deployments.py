@@ -10,10 +10,9 @@ class Server(Host):
 
     gateway: Gateway | None = None
 
-    def __init__(self, scene: Scene, node: int = 0, *, has_archive: bool, book: str = "till") -> None:
+    def __init__(self, scene: Scene, node: int = 0, book: str = "till") -> None:
         super().__init__(scene, node, book)
         self.gateway_options: list[str] = []
-        self.configure_table("journal", archive=has_archive)
 
     def ensure_gateway(self) -> None:
         """Does nothing if the gateway runs, so that it has to follow the book through an operation."""
@@ -50,15 +49,14 @@ class Deployment:
     is_sharded = False
     has_free_space = True  # for the accounts, holds and leases of the kinds of state
 
-    def __init__(self, scene: Scene, has_archive: bool) -> None:
+    def __init__(self, scene: Scene) -> None:
         self.scene = scene
-        self.has_archive = has_archive
         self.hosts = self.make_hosts()
         self.etcd: Etcd | None = None
         self._group_of: dict[str, int] = {}
 
     def make_hosts(self) -> list[Server]:
-        return [Server(self.scene, has_archive=self.has_archive)]
+        return [Server(self.scene)]
 
     def set_up(self) -> None:
         self.start(self.hosts)
@@ -117,7 +115,7 @@ class Cluster(Deployment):
     is_cluster = True
 
     def make_hosts(self) -> list[Server]:
-        hosts = [Server(self.scene, node, has_archive=self.has_archive) for node in (1, 2, 3)]
+        hosts = [Server(self.scene, node) for node in (1, 2, 3)]
         Group(hosts).configure()
         self.lost_hosts: list[Server] = []
         self.leader = hosts[0]
@@ -152,7 +150,7 @@ class Sharded(Deployment):
     """Two groups of one host each. Group 1 has all slots at first."""
 
     def make_hosts(self) -> list[Server]:
-        return [Server(self.scene, has_archive=self.has_archive) for _ in range(2)]
+        return [Server(self.scene) for _ in range(2)]
 
     def set_up(self) -> None:
         super().set_up()

@@ -1,7 +1,7 @@
 """Runs one scenario of the matrix, which tests/README.md describes.
 
-  matrix.py DEPLOYMENT[-archive].OPERATION[.OPERATION...]
-  matrix.py DEPLOYMENT[-archive].random
+  matrix.py DEPLOYMENT.OPERATION[.OPERATION...]
+  matrix.py DEPLOYMENT.random
 
 scenarios.txt lists those that CTest runs.
 """
@@ -43,7 +43,7 @@ class Scenario(Scene):
 
     def runTest(self) -> None:
         place, *operations = self.name.split(".")
-        deployment = DEPLOYMENTS[place.removesuffix("-archive")](self, has_archive=place.endswith("-archive"))
+        deployment = DEPLOYMENTS[place](self)
         trial = Trial(self, deployment, STATES)
         trial.run(draw_operations(trial) if operations == ["random"] else [OPERATIONS[name] for name in operations])
 

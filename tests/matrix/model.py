@@ -182,8 +182,6 @@ class Model:
         self.long_key_count: str | None = None
         self.settings: dict[str, str] = {}
         self.marks: dict[int, int] = {}  # the length of the log at each mark()
-        self.history_start = 0  # the book must still have the records of the log from this index on
-        self.last_checkpoint = 0
         self.gap_end = 0  # the book has certainly lost the records before this index
 
     def open_account(self, account: str, ledger: str = "EUR", min_available: int | None = None) -> None:
@@ -204,29 +202,14 @@ class Model:
     def has_entry(self, serial: int) -> bool:
         return any(entry.serial == serial for entry in self.log)
 
-    def has_record(self, entry: Entry) -> bool:
-        return entry.index >= self.history_start
-
-    def note_checkpoint(self) -> None:
-        """A journal without an archive reaches back to the older of its two checkpoints."""
-        self.history_start = max(self.history_start, self.last_checkpoint)
-        self.last_checkpoint = len(self.log)
-
-    def forget_history(self) -> None:
-        self.history_start = self.last_checkpoint = len(self.log)
-
     def search(self, id: str, position: int = 0) -> Entry | str:
-        """Returns the use of an ID that a search of the history finds, or else the error."""
-        uses = [entry for entry in self.log if entry.request.has_own_id and canonical(entry.request.id) == canonical(id)]
+        """Returns the entry of an ID, if it is at the position or none is given, or else the error."""
+        entry = self.find(id)
         if position:
             if self.gap_end and position <= self.log[self.gap_end - 1].position:
                 return "past_missing"
-            return next((entry for entry in uses if entry.position == position), "payment_missing")
-        uses = [entry for entry in uses if entry.index >= self.gap_end or entry is self.find(id)]
-        if not uses:
-            return "past_missing" if self.gap_end else "payment_missing"
-        paid = [entry for entry in uses if entry.outcome == EXECUTED and not entry.request.kind.startswith("hold")]
-        return paid[-1] if paid and uses[-1].outcome != EXECUTED else uses[-1]
+            return entry if entry and entry.position == position else "payment_missing"
+        return entry or ("past_missing" if self.gap_end else "payment_missing")
 
     def execute(self, request: Request) -> tuple[Answer, Entry | None]:
         """Returns the right answer, and the entry that it comes from if it is a recorded one."""
@@ -239,19 +222,12 @@ class Model:
             return self._void(*requests)
         if is_malformed(requests):
             return Answer("bad_argument"), []
-        firsts = [self._first_use(request) for request in requests]
+        firsts = [self.find(request.id) for request in requests]
         try:
             entries = self._replay(requests, firsts) if any(firsts) else self._commit(requests)
         except Refused as refusal:
             return refusal.answer, []
         return entries[0].answer._replace(replayed=any(firsts)), entries
-
-    def _first_use(self, request: Request) -> Entry | None:
-        """A hold answers its own retry, also after its ID has left the window."""
-        if request.kind == "hold" and request.id in self.holds:
-            return next(entry for entry in reversed(self.log)
-                        if (entry.request.kind, entry.request.id, entry.outcome) == ("hold", request.id, EXECUTED))
-        return self.find(request.id)
 
     def _replay(self, requests: list[Request], firsts: list[Entry | None]) -> list[Entry]:
         if len({first and first.commit for first in firsts}) > 1:
@@ -300,7 +276,7 @@ class Model:
         if isinstance(original, str):
             raise Refused(original, member)
         if original.outcome == EXECUTED and original.index < self.gap_end:
-            raise Refused("overrun", member)  # the window has its ID, but the history lacks its record
+            raise Refused("overrun", member)  # the book has its ID, but the history lacks its record
         if original.outcome != EXECUTED or original.request.kind not in ("payment", "capture"):
             raise Refused("bad_argument")
         return original

@@ -31,16 +31,6 @@ def is_degraded(trial: Trial) -> bool:
     return trial.deployment.is_cluster and bool(trial.deployment.lost_hosts)
 
 
-def note_checkpoint(trial: Trial) -> None:
-    if not trial.deployment.has_archive:
-        trial.model.note_checkpoint()
-
-
-def forget_unarchived_history(trial: Trial) -> None:
-    if not trial.deployment.has_archive:
-        trial.model.forget_history()
-
-
 class Upgrade(Operation):
     """Starts this release's daemon on what an earlier release stored."""
 
@@ -62,8 +52,6 @@ class Restart(Operation):
     def run(self, trial: Trial) -> None:
         for host in trial.deployment.hosts:
             host.stop()
-        if not trial.deployment.is_cluster:
-            note_checkpoint(trial)
         trial.deployment.start(trial.deployment.hosts)
 
 
@@ -111,7 +99,6 @@ class Resize(Operation):
             until(lambda: host.ask(f"status {host.book}", None)[0].get("accounts_max") == accounts_max, host.daemon.said)
         deployment.has_new_leader()
         deployment.has_free_space = True
-        note_checkpoint(trial)
 
 
 class Spill(Resize):
@@ -147,7 +134,6 @@ def restore_on_all_hosts(trial: Trial, backup: Backup) -> None:
         host.run(f"restore {backup.directory} --dir {host.journal}")
     trial.deployment.start(trial.deployment.hosts)
     trial.roll_back(backup.model)
-    forget_unarchived_history(trial)
     trial.backup = backup
 
 
@@ -167,7 +153,6 @@ class Restore(Operation):
             return directory
 
         directory = trial.steadily(back_up)
-        note_checkpoint(trial)  # a backup takes one
         backup = Backup(directory, trial.snapshot())
         trial.grow()
         restore_on_all_hosts(trial, backup)
@@ -244,7 +229,6 @@ class Recover(Failover):
         survivor.run(f"cluster recover {survivor.config} --yes")
         cluster.start([survivor])
         trial.roll_back(snapshot)
-        forget_unarchived_history(trial)
 
 
 class Rejoin(Operation):
@@ -271,8 +255,6 @@ class Rejoin(Operation):
         until(all_vote, lambda: cluster.leader.daemon.said())
         for host in joining:
             until(lambda: "history_incomplete" not in host.run(f"health {host.book}", None).stdout, host.daemon.said)
-        if not cluster.has_archive:
-            trial.model.forget_history()
 
 
 class Join(Operation):

@@ -1,12 +1,6 @@
-"""The kinds of state that are read from a book's log: history, and the cursors of feeds.
-
-A book must have the records from Model.history_start on. It may have older ones, and those must
-be right too. If any is missing, the book must report the gap.
-"""
+"""The kinds of state that are read from a book's log: history, and the cursors of feeds."""
 import itertools
 import json
-import re
-from bisect import bisect
 from typing import Any, NamedTuple
 
 from stores import Postgres
@@ -23,12 +17,6 @@ def is_internal(name: str) -> bool:
     return name.startswith("casbook:")
 
 
-def required_part(entries: list[Entry], found_count: int, history_start: int) -> list[Entry]:
-    """Returns the newest entries: as many as the book has shown, and at least those that it must have."""
-    count = max(found_count, sum(entry.index >= history_start for entry in entries))
-    return entries[max(0, len(entries) - count):]
-
-
 class History(State):
     name = "history"
 
@@ -43,36 +31,24 @@ class History(State):
     def _check_statement(self, account: str, entries: list[Entry]) -> None:
         host = self.trial.deployment.leaders()[self.trial.deployment.group_of(account)]
         book = f"redis://{host.gateway.endpoint}" if self.trial.deployment.is_sharded else host.book
-        answer = host.ask(f"statement {book} {account}", None)
-        if answer[0].get("outcome") == "past_missing":
-            assert self.trial.model.history_start > 0, answer
-            gap_ends = re.findall(r"until (\S+Z)", answer[0]["detail"])
-            if not gap_ends:  # A sharded deployment does not say when its gap ends.
-                return
-            answer = host.ask(f"statement {book} {account} --from {gap_ends[-1]}")
-        opening, *lines, _ = answer
+        _, *lines, _ = host.ask(f"statement {book} {account}")
         if not self.trial.deployment.is_sharded:
             session = self.trial.interfaces["session"]
             self.trial.expect(session, f"the pages of {account}", lambda: session.page_through(host, account),
                               [line["payment"] for line in lines if "payment" in line])
         lines = [line for line in lines if "payment" in line or minor_units(line["amount"])]
-        shown = required_part(entries, len(lines), self.trial.model.history_start)
         actual = [(line.get("payment"), Funds(minor_units(line["available"]), minor_units(line["held"]))) for line in lines]
         command = self.trial.interfaces["command"]
         self.trial.expect(command, f"the statement of {account}",
                           lambda: [(id and canonical(id), funds) for id, funds in actual],
-                          [(canonical(entry.request.id), entry.funds[account]) for entry in shown])
-        if missing := entries[:len(entries) - len(shown)]:
-            self.trial.expect(command, f"the opening line of {account}",
-                              lambda: minor_units(opening["balance"]), sum(missing[-1].funds[account]))
+                          [(canonical(entry.request.id), entry.funds[account]) for entry in entries])
 
     def _check_record(self, interface: Any, entry: Entry) -> None:
         is_local = not entry.has_moved and len(set(entry.groups.values())) == 1
-        needs_postings = is_local and self.trial.model.has_record(entry)
 
         def read() -> Record:
             record = interface.record(entry.request.id, entry.postings[0].account)
-            if not is_local or (record.postings is None and not needs_postings):
+            if not is_local:
                 record = record._replace(postings=entry.postings)
             return record._replace(position=entry.position) if entry.has_moved or not entry.position else record
 
@@ -80,20 +56,7 @@ class History(State):
                           Record(entry.outcome, entry.position, entry.postings))
 
 
-class Gap(NamedTuple):
-    first_lsn: int
-    place: int  # the number of payments that were delivered before it
-
-
-def lsn_of(position: str) -> int:
-    return int(position) % (1 << 48)
-
-
-class Delivery(NamedTuple):
-    """What one run of a feed has added to its target."""
-
-    payments: list[tuple[str, tuple[Posting, ...]]]
-    gaps: list[Gap]
+Delivery = list[tuple[str, tuple[Posting, ...]]]  # the payments that one run of a feed has added to its target
 
 
 class Cursor(NamedTuple):
@@ -118,7 +81,7 @@ class Feed(State):
 
     def run_feed(self, host: Server, options: str) -> str | None:
         """Returns the feed's output, or None if it failed with `undone`."""
-        done = host.run(f"feed {host.book} --once --accept-gaps {options}", None)
+        done = host.run(f"feed {host.book} --once {options}", None)
         if done.returncode == 1 and "undone" in done.stderr and not done.stdout:
             return None
         assert done.returncode == 0, done.stderr
@@ -149,28 +112,14 @@ class Feed(State):
         model = self.trial.model
         delivery, target = self.trial.steadily(
             lambda: self.feed(self.trial.deployment.leaders()[cursor.group], cursor.target))
-        assert isinstance(delivery, Delivery), f"the feed refused the cursor {cursor.target}, which is in the book's history"
+        assert isinstance(delivery, list), f"the feed refused the cursor {cursor.target}, which is in the book's history"
         entries = [entry for entry in model.log[model.marks.get(cursor.mark, 0):]
                    if entry.outcome == EXECUTED and entry.request.kind in ("payment", "capture", "refund")
                    and cursor.group in entry.groups.values()]
-        actual = [(canonical(id), sorted(postings)) for id, postings in delivery.payments if not is_internal(id)]
-        delivered = {id for id, _ in actual}
-        is_sent = [entry.index >= model.history_start or canonical(entry.request.id) in delivered for entry in entries]
-        self._check_gaps(cursor, delivery, is_sent)
-        sent = list(itertools.compress(entries, is_sent))
-        expected = [(canonical(entry.request.id), sorted(entry.postings)) for entry in sent]
+        actual = [(canonical(id), sorted(postings)) for id, postings in delivery if not is_internal(id)]
+        expected = [(canonical(entry.request.id), sorted(entry.postings)) for entry in entries]
         self.trial.expect(self.trial.interfaces["command"], f"the feed from {cursor.target}", lambda: actual, expected)
         return Cursor(cursor.group, model.mark(), target)
-
-    def _check_gaps(self, cursor: Cursor, delivery: Delivery, is_sent: list[bool]) -> None:
-        """Requires a gap in the place of each missing payment. Only the end of an archive may interrupt the payments."""
-        archive = self.trial.deployment.leaders()[cursor.group].journal / "archive"
-        archive_ends = {lsn_of(file.stem.split("-")[2]) for file in archive.glob("records-*-*")}
-        what = f"the gaps {delivery.gaps} in the feed from {cursor.target}"
-        self.trial.scene.assertLessEqual({gap.first_lsn - 1 for gap in delivery.gaps if gap.place}, archive_ends, what)
-        reported = {sum(not is_internal(id) for id, _ in delivery.payments[:gap.place]) for gap in delivery.gaps}
-        holes = {place for place, is_there in zip(itertools.accumulate(is_sent), is_sent) if not is_there}
-        self.trial.scene.assertLessEqual(holes, reported, what)
 
 
 class JsonFeed(Feed):
@@ -188,9 +137,7 @@ class JsonFeed(Feed):
                     for line in lines if line["type"] == "payment"]
         if lines:
             target = f"--after {lines[-1]['position']} --incarnation {lines[-1]['incarnation']}"
-        lsns = [lsn_of(line["position"]) for line in lines if line["type"] == "payment"]
-        gaps = [Gap(line["first_lsn"], bisect(lsns, line["first_lsn"])) for line in lines if line["type"] == "gap"]
-        return Delivery(payments, gaps), target
+        return payments, target
 
     def keep(self, former: Cursor, advanced: Cursor) -> None:
         """The former cursor is only a number, so it stays usable."""
@@ -205,7 +152,7 @@ class PostgresFeed(Feed):
         super().__init__(trial)
         self.postgres = Postgres(trial.scene)
         self._schema_numbers = itertools.count()
-        self._row_counts: dict[str, tuple[int, int]] = {}  # payments and gaps that were compared before
+        self._row_counts: dict[str, int] = {}  # the payments that were compared before
 
     def new_target(self) -> str:
         return f"feed{next(self._schema_numbers)}"
@@ -213,17 +160,14 @@ class PostgresFeed(Feed):
     def feed(self, host: Server, target: str) -> tuple[Delivery | str, str]:
         if self.run_feed(host, f"--to {self.postgres.url} --schema {target}") is None:
             return "undone", target
-        gap_row, *rows = self.postgres.sql(f"""SELECT to_json(ARRAY(SELECT first_lsn FROM {target}.gaps ORDER BY 1));
+        rows = self.postgres.sql(f"""
             SELECT position, id, account, amount FROM {target}.postings JOIN {target}.payments USING (position, item)
             ORDER BY position, item, line""")
         payments = [(id, tuple(Posting(account, minor_units(amount)) for _, _, account, amount in postings))
                     for (_, id), postings in itertools.groupby(map(str.split, rows), lambda row: row[:2])]
-        payments_before, gaps_before = self._row_counts.get(target, (0, 0))
-        starts = json.loads(gap_row)
-        self._row_counts[target] = len(payments), len(starts)
-        lsns = [lsn_of(position) for (position, _), _ in itertools.groupby(row.split()[:2] for row in rows)]
-        gaps = [Gap(start, bisect(lsns[payments_before:], start)) for start in starts[gaps_before:]]
-        return Delivery(payments[payments_before:], gaps), target
+        before = self._row_counts.get(target, 0)
+        self._row_counts[target] = len(payments)
+        return payments[before:], target
 
     def keep(self, former: Cursor, advanced: Cursor) -> None:
         self.cursors[self.cursors.index(former)] = advanced

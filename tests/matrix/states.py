@@ -118,7 +118,7 @@ class Users(State):
         self.trial.send(request, self.trial.interfaces["gateway"]).is_resent_if_lost = False
 
     def check(self) -> None:
-        entries = [entry for entry in self.entries("payment") if self.trial.model.has_record(entry) and not entry.has_moved]
+        entries = [entry for entry in self.entries("payment") if not entry.has_moved]
         for entry in entries[:1] + entries[1:][-1:]:
             for interface in self.trial.interfaces_with("user"):
                 self.trial.expect(interface, f"the user of {entry.request.id}",
@@ -270,9 +270,8 @@ class Refunds(State):
                 self.trial.probe(excess)
             if sale.lookup:
                 self.trial.probe(dataclasses.replace(excess, lookup=sale.lookup))
-            if self.trial.model.has_record(sale):
-                self.trial.expect(command, f"refunded of {sale.request.id}",
-                                  lambda: command.refunded(sale.request.id, payer), sale.refunded)
+            self.trial.expect(command, f"refunded of {sale.request.id}",
+                              lambda: command.refunded(sale.request.id, payer), sale.refunded)
         for sale in self.sales:
             if not self.trial.model.has_entry(sale.serial):
                 (payer, _), (payee, _) = sale.postings

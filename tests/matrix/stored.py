@@ -20,7 +20,6 @@ SHARED = Path(os.environ.get("CASBOOK_DATA", ROOT / "../shared/data")) / "stored
 class Stored(Deployment):
     has_free_space = False  # until it is resized
     release: str
-    window_end: str  # after this date the book may have evicted its ids
     book: str
 
     def archive(self) -> Path:
@@ -33,9 +32,7 @@ class Stored(Deployment):
     def make_hosts(self) -> list[Server]:
         if not self.archive().exists():
             self.scene.skipTest(f"{self.archive()} is missing")
-        if time.strftime("%F") >= self.window_end:
-            self.scene.skipTest(f"the window of the stored book ended on {self.window_end}")
-        return [Server(self.scene, has_archive=self.has_archive, book=self.book)]
+        return [Server(self.scene, book=self.book)]
 
     def set_up(self) -> None:
         (host,) = self.hosts
@@ -59,7 +56,6 @@ class Stopped01(Stored):
     """The journal of tests/stored/stopped.tar.gz. Its file of answers lists the requests."""
 
     release = "0.1"
-    window_end = "2027-12-25"
     book = "stopped"
     answers = "journal.answers"
 
@@ -106,7 +102,6 @@ class Killed01(Stopped01):
 class Shared(Stored):
     """A book of ../shared/data/stored, whose README describes it."""
 
-    window_end = "2027-12-21"
     book = "stopped"
     lease_token: int
 

@@ -94,12 +94,10 @@ class Trial:
         for entry in filter(lambda entry: entry.is_resent_if_lost, lost):
             request = entry.request
             original = self.model.find(request.related) if request.kind == "refund" else None
-            if original and (request.lookup or not self.model.has_record(original)):
+            if original and request.lookup:
                 request = dataclasses.replace(request, lookup=original.lookup)
             self._state = entry.state
-            # Without its record and without a saved lookup, a stored book's payment cannot be refunded.
-            if self.senders_of(request):
-                self.send(request)
+            self.send(request)
 
     # Comparing.
 
@@ -180,16 +178,9 @@ class Trial:
 
     def senders_of(self, request: Request) -> list[Interface]:
         """Returns the interfaces that can send this request for the first time."""
-        original = self.model.find(request.related) if request.kind == "refund" and not request.lookup else None
         is_across = len({self.deployment.group_of(each.account) for each in request.postings}) > 1
-
-        def finds_original() -> bool:
-            if original is None or original.step == self.step:  # the record ring has it
-                return True
-            return self.model.has_record(original)
-
         return [interface for interface in self.interfaces.values()
-                if interface.can_express(request) and finds_original()
+                if interface.can_express(request)
                 and (interface.sends_guards or not request.guard)
                 and (interface.sends_lookups or not request.lookup)
                 and (interface.pays_across_groups or not is_across)]

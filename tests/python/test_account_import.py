@@ -217,12 +217,10 @@ class Imports(ImportScene):
         self.payments.write_text(PAYMENTS.replace("t3", "renamed"))
         self.expect_nothing_changes(ACCOUNTS, "would have -2605.50 instead of -2600.50", options)
 
-    def test_a_finite_window_must_have_room_for_the_ids(self):
+    def test_a_book_without_a_daemon_must_have_room_for_the_ids(self):
         self.host = Host(self)
         self.host.run("create till --accounts 9000 --payments 1000")
         self.host.run("ledger open till EUR --scale 2")
-        self.payments.write_text(PAYMENTS.replace("t2", "01700000-0000-7000-8000-000000000000"))
-        self.expect_nothing_changes(ACCOUNTS, "line 3: the time in the ID", f"--payments {self.payments}")
         said = self.take("account,balance\n" + "".join(f"a{n},1\n" for n in range(8000)), PART, 1)
         self.assertEqual((said["outcome"], read_table(self.listed())), ("payment_window_full", {}))
 

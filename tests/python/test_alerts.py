@@ -89,17 +89,6 @@ class SingleHost(AlertScene):
         recording.record()
         recording.expect_alert("CasbookFull", reason="book_full")
 
-    def test_a_rate_that_the_window_cannot_sustain(self):
-        host = self.served_host()
-        recording = self.record_sound(host)
-
-        def pay_and_look():
-            self.pay_many(host, 100)
-            return 0 < recording.read("casbook_payment_window_full_seconds") < 3600
-
-        recording.record(11, when=pay_and_look)
-        recording.expect_alert("CasbookWindowFullSoon", book="till")
-
     def test_a_wrong_clock(self):
         host = self.served_host()
         host.run(payment("first"))

@@ -6,7 +6,7 @@ import select
 import subprocess
 
 from payment_files import HEADER, FileScene, proposed_words
-from scene import PATIENCE, main, run
+from scene import PATIENCE, main, read_extents, run
 from small_table import SmallHost
 
 UNREAD = "neither read nor ignored"
@@ -137,8 +137,8 @@ class Records(FileScene):
             self.assertEqual(self.apply_path(f"{name}.report").counts(), (1, 0))
         self.assertEqual(self.apply(table, *options, "--batch", "march").counts(), (0, 2))
         self.assertEqual(self.received(), {"alice": 2, "late": 4})
-        stored = b"".join(path.read_bytes() for path in (self.host.shm / "casbook.till", *self.host.journal.rglob("*"))
-                          if path.is_file())
+        stored = b"".join(data for path in (self.host.shm / "casbook.till", *self.host.journal.rglob("*"))
+                          if path.is_file() for data in read_extents(path).values())
         self.assertEqual((b"Kept too" in stored, b"secret" in stored), (True, False))
 
     def test_an_ignored_date_does_not_change_the_ids_of_a_batch(self):

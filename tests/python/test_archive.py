@@ -194,7 +194,7 @@ class Archive(Scene):
         config = self.folder / "other.toml"
         for cold, words in (self.folder, "on a disk"), (journal, "outside"), ("cold", "absolute"), ("/no/such", "writable"):
             config.write_text(f'book = "other"\narena.directory = "{self.host.shm}"\n[journal]\n'
-                              f'directory = "{journal}"\narchive = true\ncold_directory = "{cold}"\n')
+                              f'directory = "{journal}"\ncold_directory = "{cold}"\n')
             self.host.run(f"format --book other --dir {journal}")
             for option in ["--check"] + [""] * (words != "writable"):
                 done = self.host.run(f"serve {option} {config}", None)

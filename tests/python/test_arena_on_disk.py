@@ -9,7 +9,7 @@ BOOT_STAMP = 480
 
 
 class DiskHost(Host):
-    arena_limits = {"accounts": 16, "payments": 200, "ledgers": 2, "sessions": 8, "records": 256, "window": "forever"}
+    arena_limits = {"accounts": 16, "payments": 200, "ledgers": 2, "sessions": 8, "records": 256}
 
     def __init__(self, scene, node=0):
         super().__init__(scene, node)

@@ -20,8 +20,8 @@ class Backups(Scene):
         self.backup = self.folder / "backup"
         self.paid = 0
 
-    def serve(self, archive: bool = True) -> Host:
-        host: Host = SmallHost(self, archive=archive).start()
+    def serve(self) -> Host:
+        host: Host = SmallHost(self).start()
         open_accounts(host)
         return host
 
@@ -42,7 +42,7 @@ class Backups(Scene):
 
     def expect_restored(self, source: Path, options: str = "", count: int | None = None) -> str:
         """Returns the warnings."""
-        copy = SmallHost(self, archive=False)
+        copy = SmallHost(self)
         warnings: str = copy.run(f"restore {source} --dir {copy.journal} {options}").stderr
         copy.run(f"journal verify {copy.journal}", None if warnings else 0)
         self.expect_payments(copy.start(), self.paid if count is None else count)
@@ -139,9 +139,9 @@ class Backups(Scene):
         refusal = host.run(f"restore {host.journal} --dir {self.folder}/new {moments[0][0]}", 2)
         self.assertIn("before the resize", refusal.stderr)
 
-    def test_a_journal_without_an_archive_restores_to_times_across_resizes(self) -> None:
-        host = self.serve(archive=False)
-        host.run("resize till --accounts 2500 --drop-history")
+    def test_a_journal_restores_to_times_across_resizes(self) -> None:
+        host = self.serve()
+        host.run("resize till --accounts 2500")
         for _ in range(2):
             self.pay(host, TABLE)
             host.run("checkpoint till")
@@ -181,7 +181,7 @@ class Backups(Scene):
             position = int(host.ask("status till")[0]["position"])
             until(lambda: int(host.ask(f"backup --verify {self.backup}")[0]["position"]) >= position, following.said)
 
-        host = self.serve(archive=False)
+        host = self.serve()
         following = host.spawn(f"backup till {self.backup} --follow --interval 5ms")
         following.await_words("position")
         self.assertIn("another backup", host.run(f"backup till {self.backup}", 2).stderr)
@@ -217,7 +217,7 @@ class Backups(Scene):
         self.expect_restored(self.backup)
 
     def test_a_stopped_book_is_backed_up_with_or_without_its_memory(self) -> None:
-        host = self.serve(archive=False)
+        host = self.serve()
         self.pay(host, 2 * TABLE)
         host.run(f"backup till {self.backup} --journal {host.journal}", 3)
         host.daemon.end()

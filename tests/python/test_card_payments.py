@@ -2,6 +2,7 @@
 import json
 
 from scene import Group, Host, Scene, main, open_accounts, until
+from small_table import TABLE, SmallHost, pay_sales
 from stores import Postgres
 
 STAY = """\
@@ -112,24 +113,15 @@ class Expiry(Scene):
         for host in set(group) - {former}:
             until(lambda host=host: host.ask("hold show till h", None)[0].get("state") == "expired")
 
-    def test_the_state_of_a_forgotten_hold_comes_from_the_history(self):
-        host = Host(self)
-        host.configure_table("arena", window="1s")
-        host.configure_table("journal", archive=True)
-        open_accounts(host.start())
+    def test_the_state_of_an_ended_hold_comes_from_the_disk(self):
+        open_accounts(host := SmallHost(self).start())
         host.run("account open till full --ledger EUR --max-available 0")
         host.run("hold place till --id h --debit bank --amount 9 --ttl 1h --durable")
         host.run("hold capture till h --id refused --credit full --amount 1 --partial", 1)
         for line in "capture till h --id c --credit bob --amount 2 --partial", "void till h":
             host.run(f"hold {line} --durable")
-
-        def is_forgotten():
-            host.run("pay till --id tick --debit bank --credit bob --amount 1", None)
-            host.daemon.stop()
-            host.run("resize till --accounts 3000")
-            return host.start().run("hold show till h", None).returncode == 1
-
-        until(is_forgotten)
+        pay_sales(host, range(2 * TABLE))
+        host.run("resize till --accounts 3000")  # It leaves out what has moved to disk.
         shown, = host.ask("payment show till h")
         self.assertEqual((shown["hold_state"], shown["hold_captured"]), ("voided", "2.00"))
 

@@ -128,10 +128,11 @@ class Application:
         self.assertEqual(self.available(), "5.00")
 
     def test_a_book_of_a_later_format_is_refused(self):
-        image = bytearray((self.host.shm / "casbook.till").read_bytes())
-        self.assertEqual(image[8], 10)
-        image[8] = 99
-        (self.host.shm / "casbook.later").write_bytes(image)
+        self.host.run("create later --accounts 4 --payments 100 --sessions 4 --records 256")
+        with (self.host.shm / "casbook.later").open("r+b") as file:
+            self.assertEqual(file.read(9)[8], self.host.ask("status till")[0]["format"])
+            file.seek(8)
+            file.write(bytes([99]))
         for installed in False, True:
             self.assertIn("format_newer", self.run_app("later", installed=installed, code=1))
 

@@ -114,11 +114,9 @@ class Containers(Scene):
         open_accounts(container)
         container.run(payment(1))
         container.daemon.await_words("io_uring_refused")
-        self.assertIn("forever", container.run("status till").stdout)
         accounts = " ".join(f"customer-{number}" for number in range(12000))  # more than it begins with
         container.run(f"account open till {accounts} --ledger EUR --min-available none")
         container.daemon.await_words("table_growing")
-        self.assertNotIn("risky_default", container.daemon.said())
         run(*json.loads(IMAGE["HEALTHCHECK"].split(" CMD ")[1]), env=container.env)
         container.stop(signal.SIGKILL)
         container.start().daemon.await_words("event=serving")

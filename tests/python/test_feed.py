@@ -126,8 +126,7 @@ class ToPostgres(Scene):
             until(lambda: feed.said() or "casbook.till" in Path(f"/proc/{feed.pid}/maps").read_text())
             return feed
 
-        (host := Host(self)).configure("journal.archive = true")
-        open_accounts(host.start())
+        host = self.served_host()
         feeds = [start_feed(), start_feed()]
         self.await_payments(0, feeds[0])
         for turn in range(6):

@@ -115,7 +115,7 @@ class EqualOrders(Served):
         (template := self.folder / "template").write_text('{"strict": false}')
         self.file.write_text(pain("N"))
         for words in (["--strict"], ["--strict=false"], ["--skip-message-check"], ["--template", template], ["--new-message"],
-                      ["--paid-before", "pay"], ["--retry-refused"], ["--ids-as-written"], ["--memory"], ["--accept", ""]):
+                      ["--retry-refused"], ["--ids-as-written"], ["--memory"], ["--accept", ""]):
             self.assertEqual(self.command("apply", "till", self.file, *words).returncode, 2, words)
         self.assertEqual(self.received(), {"alice": 1, "bob": 2})
         self.assertFalse(self.apply(pain("M"), "--strict").errors)

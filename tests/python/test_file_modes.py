@@ -42,7 +42,7 @@ class Modes(Scene):
         host, cold = Host(self), self.make_folder("/dev/shm")
         backup = self.make_folder("/dev/shm")
         host.configure_table("arena", **arena)
-        host.configure_table("journal", archive=True, cold_directory=str(cold))
+        host.configure_table("journal", cold_directory=str(cold))
         host.journal.mkdir()
         for directory in host.journal, backup, cold:
             directory.chmod(0o755)

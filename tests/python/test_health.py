@@ -121,7 +121,7 @@ class Frozen(HealthScene):
             self.await_recovery(host, "paused")
 
 
-class Window(HealthScene):
+class TableOfIds(HealthScene):
     def test_a_table_of_ids_that_a_spill_will_empty_is_no_trouble(self):
         open_accounts(host := SmallHost(self).start())
         host.daemon.end()
@@ -131,19 +131,17 @@ class Window(HealthScene):
         self.assertNotIn("window", host.run("health till", 1).stdout)
         host.start()
         until(host.list_runs, host.daemon.said)
-        self.assertNotIn("payment_window_filling", host.daemon.said())
+        until(lambda: host.run("health till", None).returncode == 0, host.daemon.said)
 
 
 class Cluster(HealthScene):
-    def make_group(self, **journal):
+    def make_group(self):
         group = Group(Host(self, node) for node in (1, 2, 3))
-        for host in group:
-            host.configure_table("journal", **journal)
         group.configure()
         return group
 
     def test_a_stopped_archive(self):
-        group = self.make_group(archive=True)
+        group = self.make_group()
         open_accounts(Group(host.start() for host in group))
         host = group.follower()
         archive = host.journal / "archive"
@@ -183,7 +181,7 @@ class Cluster(HealthScene):
         self.await_recovery(leader, "node_lagging")
 
     def test_a_host_that_cannot_fetch_its_copy(self):
-        *others, late = self.make_group(archive=False)
+        *others, late = self.make_group()
         running = Group(host.start() for host in others)
         open_accounts(running)
         # Each start begins a segment, and two checkpoints let the segments before them go.

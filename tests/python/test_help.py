@@ -2,7 +2,6 @@
 import functools
 import re
 import signal
-import tomllib
 
 from manual import read_rows
 from scene import BUILD, ROOT, Process, Scene, main, payment, run
@@ -84,34 +83,11 @@ class Help(Scene):
 
 
 class Defaults(Scene):
-    """The help describes a book from init, and marks what holds only for other books."""
-
-    def test_it_tells_the_truth_about_a_book_from_init(self):
-        run(BUILD / "casbook", "init", "shop", "--dir", folder := self.make_folder("/var/tmp"))
-        config = tomllib.loads((folder / "shop.toml").read_text())
-        self.assertEqual(config["arena"]["window"], "forever")
-        self.assertIn("book from casbook init remembers every ID for ever", " ".join(read_help("pay").split()))
-        self.assertIs(config["journal"]["archive"], True)
-        self.assertIn("book from casbook init keeps their records", " ".join(read_help("checkpoint").split()))
-
-    def test_a_window_is_mentioned_only_as_the_exception(self):
-        faults = []
-        for words in list_commands():
-            for paragraph in read_help(*words).split("\n\n"):
-                prose = " ".join(line for line in paragraph.splitlines() if not line.startswith(" "))
-                if "24 hours" in prose or (re.search(r"\bwindow\b", prose) and "finite window" not in prose):
-                    faults.append(f"casbook {' '.join(words)}: {prose}")
-        self.assertEqual(faults, [])
-
-    def test_a_command_with_weaker_defaults_compares_them_with_init(self):
-        weaker = [words for words in list_commands() if re.search(r"--window TIME ?\W24h", read_help(*words))]
-        self.assertCountEqual(weaker, [("create",), ("serve",)])
-        for words in weaker:
-            self.assertRegex(" ".join(read_help(*words).split()), r"casbook init[^.]* finite window[^.]* pay again")
-
-    def test_no_example_gives_a_durable_book_a_finite_window(self):
-        for words in set(list_commands()) - {("create",)}:
-            self.assertNotRegex(read_help(*words), r"(?m)^  casbook .*--window (?!forever)")
+    def test_the_help_names_no_limit_to_the_memory_for_ids(self):
+        pages = {" ".join(words): read_help(*words) for words in list_commands()}
+        self.assertIn("pay", pages)
+        limit = r"\bwindow\b|--payments-per-day|--paid-before|--drop-history|--(no-)?archive\b"
+        self.assertEqual([name for name, page in pages.items() if re.search(limit, page)], [])
 
 
 class Refusals(Scene):

@@ -10,7 +10,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from scene import Host, Scene, find_obstacle, main, open_accounts, until
+from scene import Host, Scene, find_obstacle, main, until
 
 import casbook
 from casbook import Transfer
@@ -73,12 +73,6 @@ class TimedOutSearch(socketserver.BaseRequestHandler):
 
 
 class History(Scene):
-    def serve(self, archive="true"):
-        host = Host(self)
-        host.configure(f"journal.archive = {archive}")
-        open_accounts(host.start())
-        return host
-
     def open_client(self, host, level="durable"):
         return self.enterContext(host.open_client(level))
 
@@ -89,7 +83,7 @@ class History(Scene):
         return caught.exception
 
     def test_pages_cover_index_archive_journal_and_ring_in_both_directions(self):
-        host = self.serve()
+        host = self.served_host()
         client = self.open_client(host)
         pay_sales(client, 0, 7)
         client.pay_linked([Transfer(f"sale{n}", "EUR").debit("bank", 1).credit("alice", 1) for n in (7, 8, 9)])
@@ -114,7 +108,7 @@ class History(Scene):
         self.assert_code("bad_argument", read_page, client, from_ms=5, to_ms=5)
 
     def test_the_gateway_pages_too(self):
-        host = self.serve()
+        host = self.served_host()
         pay_sales(self.open_client(host), 0, 3)
         reboot(host)
         users = self.folder / "users"
@@ -131,7 +125,7 @@ class History(Scene):
         self.assertEqual(fields(wire("CASBOOK.STATEMENT alice TO 1"))["payments"], [])
 
     def test_a_payment_is_refunded_by_its_id_after_a_reboot_and_a_restore(self):
-        host = self.serve()
+        host = self.served_host()
         position = pay(self.open_client(host), "sale" + "s" * 100).position
         reboot(host)
         client = self.open_client(host)
@@ -163,11 +157,10 @@ class History(Scene):
                          ["sale1", "sale2", "back"])
 
     def test_a_gap_is_never_skipped(self):
-        host = self.serve("false")
+        host = self.served_host()
         pay_sales(self.open_client(host), 0, 1)
-        for _ in range(2):
-            reboot(host)
-        client = self.open_client(host)
+        host.lose_history()
+        client = self.open_client(host.start())
         pay_sales(client, 1, 2)
         page = read_page(client, newest_first=True)
         self.assertEqual([each.id for each in page.items], ["sale2", "sale1"])
@@ -184,7 +177,7 @@ class History(Scene):
         self.assertEqual([each.id for each in read_page(client, "late").items], ["own"])
 
     def test_a_daemon_that_is_paused_or_dead_causes_an_error_and_no_refund(self):
-        host = self.serve()
+        host = self.served_host()
         client = self.open_client(host)
         pay_sales(client, 0, 1)
         empty_ring(host, "a")
@@ -208,7 +201,7 @@ class History(Scene):
         self.assertEqual(client.read_account("alice").available, 0)
 
     def test_the_command_and_the_gateway_report_a_search_that_has_timed_out(self) -> None:
-        host = self.serve()
+        host = self.served_host()
         client = self.open_client(host)
         pay_sales(client, 0, 1)
         empty_ring(host, "a")
@@ -227,7 +220,7 @@ class History(Scene):
         self.assertEqual(["wait_timeout" in answer for answer in answers], [True, True], answers)
 
     def test_the_socket_is_recreated_with_book_permissions_and_survives_junk(self):
-        host = self.serve()
+        host = self.served_host()
         client = self.open_client(host)
         pay_sales(client, 0, 1)
         path = host.shm / ".casbook-history.till"
@@ -244,7 +237,7 @@ class History(Scene):
     def test_the_library_does_not_ask_a_user_who_may_not_write_the_book(self):
         if os.geteuid() != 0:
             self.skipTest("needs root")
-        host = self.serve()
+        host = self.served_host()
         client = self.open_client(host)
         host.daemon.end(signal.SIGTERM)
         with socket.socket(socket.AF_UNIX) as listener:

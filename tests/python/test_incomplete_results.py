@@ -11,10 +11,8 @@ class Incomplete(ClientScene):
     def test_nothing_is_listed_across_a_gap(self):
         host = self.host
         self.client.pay(top_up("old"))
-        for _ in range(2):  # Each round takes a checkpoint, empties the ring and begins a segment.
-            host.daemon.stop()
-            host.clear_shm()
-            host.start()
+        host.lose_history()
+        host.start()
         self.client.pay(top_up("border"))
         after = mark_time()
         self.client.open_account("carol", "EUR")

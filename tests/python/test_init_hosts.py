@@ -8,7 +8,7 @@ NODES = "--nodes 10.0.0.1,10.0.0.2,10.0.0.3"
 GROW = f"casbook init shop {NODES} --grow shop.toml"
 SINGLE_HOST = """# Größe: agreed with the bank
 book = "shop"
-arena = {accounts = 77, payments = 1000, window = "90d"}
+arena = {accounts = 77, payments = 1000, sessions = 9}
 journal.directory = "/home/ann/journal"
 """
 USERS = 'users = "/home/ann/people"'

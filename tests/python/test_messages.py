@@ -71,7 +71,7 @@ class Commands(FileScene):
         self.expect("refund till 1 --id r1 --amount 500", 1, "200.00 EUR is left")
         later, = self.host.ask(payment(2, level=""))
         self.host.run(f"payment forget-refunds till --before {later['position']}")
-        self.assertNotIn("window", self.expect("refund till 1 --id r2", 4, "payment_too_old", "forget-refunds"))
+        self.expect("refund till 1 --id r2", 4, "payment_too_old", "forget-refunds")
 
     def test_an_exceeded_hold_has_its_amount_in_decimals(self):
         self.host.run("hold place till --id h --debit bank --amount 80 --ttl 1h")
@@ -120,7 +120,8 @@ class Daemons(Scene):
     def test_slots_that_wait_for_payments_from_before_the_join_say_so(self):
         etcd, used, empty = Etcd(self), self.served_host(), Host(self).start()
         used.run(payment(1))
-        used.run("resize till --accounts 5000 --drop-history")
+        used.lose_history()
+        used.start()
         for group, host in enumerate((used, empty), 1):
             gateway = host.start_gateway("--etcd", etcd.url, "--listen", host.gateway_endpoint)
             host.run(f"groups add {group} {gateway.endpoint} --etcd {etcd.url}")

@@ -44,7 +44,7 @@ class Monitoring(Scene):
 
         page = until(scrape_when_settled)
         named = set(re.findall(r"casbook_\w+", ALERTS.read_text() + " ".join(QUERIES)))
-        at_times = ("casbook_(trouble|payment_window_full_seconds|follower_lag_records|checkpoint_age_seconds"
+        at_times = ("casbook_(trouble|follower_lag_records|checkpoint_age_seconds"
                     "|gateway_certificate_left_seconds)\\b")
         self.assertEqual([name for name in named - {series.split("{")[0] for series in page}
                           if not re.match(at_times, name)], [])

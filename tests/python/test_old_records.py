@@ -1,11 +1,11 @@
 """What a book has once shown stays true: a due hold stays due, and a sale stays refundable."""
-import itertools
 import signal
 import time
 
 from scene import BUILD, Host, Scene, main, open_accounts, payment, until
+from small_table import TABLE, SmallHost, pay_sales
 
-from casbook import Transfer, Unresolved
+from casbook import Unresolved
 
 DAY_MS = 86_400_000
 HOLD = "hold place till --debit bank --amount 1 --durable --timeout 30s"
@@ -21,12 +21,6 @@ def rebuild(host, clock_ahead_ms=0):
     (host.shm / "casbook.till").unlink()
     host.program, host.env["CASBOOK_CLOCK_AHEAD"] = BUILD / "tests/casbook-instrumented", str(clock_ahead_ms)
     host.start()
-
-
-def is_refunded_in_part(host, original):
-    refusal = host.call_session("refund", "r1", original, code=None)
-    assert not refusal or "payment_window_full" in refusal, refusal
-    return not refusal
 
 
 class DueHolds(Scene):
@@ -96,33 +90,20 @@ class Readers(Scene):
 
 
 class LateDuplicates(Scene):
-    def test_a_refused_copy_leaves_the_sale_shown_and_refundable(self):
-        host = Host(self)
-        host.config.write_text(host.config.read_text().replace("50000", "200"))
-        host.configure('arena.window = "1s"\narena.holds = 100\njournal.archive = true')
-        open_accounts(host.start())
-        host.run(payment("funds"))
-        sale = "pay till --id sale --debit alice --credit bob --amount 1 --ledger EUR --durable"
-        with host.open_client("memory") as client:
-            position = host.ask(sale)[0]["position"]
-            original, numbers = self.folder / "sale", itertools.count()
-            host.call_session("save", "sale", original)
-
-            def is_evicted():
-                for _ in range(50):
-                    client.pay(Transfer(f"n{next(numbers)}", "EUR").debit("bank", 1).credit("bob", 1))
-                return host.run("payment show till sale --recent", None).returncode == 1
-
-            until(is_evicted)
-            until(lambda: host.ask(sale, 1)[0]["outcome"] == "insufficient_available")
-            shown = host.ask("payment show till sale")[0]
-            self.assertEqual((shown["outcome"], shown["position"]), ("executed", position))
-            self.assertEqual(shown["refused_later"]["outcome"], "insufficient_available")
-            self.assertEqual(host.ask("payment show till sale --recent")[0]["outcome"], "insufficient_available")
-            until(lambda: is_refunded_in_part(host, original))
-            until(lambda: host.run("refund till sale --id r2", None).returncode == 0)
-            self.assertEqual(client.read_account("alice").available, 100)
-            self.assertEqual(host.ask("refund till sale --id r3", 1)[0]["outcome"], "refund_exceeded")
+    def test_a_late_copy_is_replayed_and_leaves_the_sale_refundable(self):
+        open_accounts(host := SmallHost(self).start())
+        host.run(payment("funds", to="bob"))
+        sale = "pay till --id sale --debit bob --credit alice --amount 1 --ledger EUR --durable"
+        position, original = host.ask(sale)[0]["position"], self.folder / "sale"
+        host.call_session("save", "sale", original)
+        pay_sales(host, range(2 * TABLE))
+        host.run("resize till --accounts 3000")  # It leaves out what has moved to disk.
+        again, = host.ask(sale)
+        self.assertEqual((again["replayed"], again["position"]), (True, position))
+        host.call_session("refund", "r1", original)
+        host.run("refund till sale --id r2")
+        self.assertEqual(host.ask("balance till bob")[0]["available"], "1.00")
+        self.assertEqual(host.ask("refund till sale --id r3", 1)[0]["outcome"], "refund_exceeded")
 
 
 main()

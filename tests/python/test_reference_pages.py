@@ -7,7 +7,6 @@ from recorded_metrics import RULES
 from reference import UNWRITTEN, expect_generated, generate
 from scene import LOGIN, ROOT, Host, Scene, issue_certificate, main, open_accounts, payment, until
 
-from casbook import Transfer
 
 CONFIGURATION = "engine/docs/reference/configuration.md"
 MONITORING = "engine/docs/reference/monitoring.md"
@@ -95,8 +94,7 @@ def list_daemon_keys():
         table = "cluster" if section == "section" else section
         key = name if table == "top" else f"{table}.{name}"
         keys[key] = (TYPE_OF_READER[reader], evaluate_member(structs[table], member))
-    # These four are stored in another form than the file has.
-    keys["arena.window"] = ("duration", keys["arena.window"][1])
+    # These three are stored in another form than the file has.
     keys["arena.mode"] = ("string", f"{keys['arena.mode'][1]:04}")
     keys["cluster.mode"] = ("string", "multicast" if keys["cluster.mode"][1] else "unicast")
     keys["cluster.node"] = ("integer", keys["cluster.node"][1] or None)
@@ -160,7 +158,6 @@ class Keys(Scene):
         status, = host.start().ask("status till")
         for table in "accounts", "payments", "leases", "ledgers", "sessions":
             self.assertEqual(status[table + "_max"], evaluate_default(self.rows["arena." + table]), table)
-        self.assertEqual(status["window_seconds"] * 1000, evaluate_default(self.rows["arena.window"]))
 
     def test_the_keys_that_hosts_compare_are_listed(self):
         compared = re.findall(r'{"(\w+\.\w+)",', read_source(DAEMON + "cluster/host_settings.cc"))
@@ -191,7 +188,7 @@ class Metrics(Scene):
         self.rows = index_rows(MONITORING, "Metric")
 
     def scrape_a_single_host(self):
-        """Returns its metrics, with those that need a backup, a waiter, a gateway or a window that fills."""
+        """Returns its metrics, with those that need a backup, a waiter or a gateway."""
         host = Host(self)
         host.require_password()
         open_accounts(host.start())
@@ -201,16 +198,7 @@ class Metrics(Scene):
         host.run("lease acquire till job --ttl 1h")
         host.spawn("lease acquire till job --ttl 1s --wait 10m")
         until(lambda: "casbook_lease_holder_waiters" in host.get("/metrics"))
-        numbers = itertools.count()
-
-        def pay_and_scrape():
-            for number in itertools.islice(numbers, 100):
-                client.pay(Transfer(number, "EUR").debit("bank", 1).credit("bob", 1))
-            text = host.get("/metrics", LOGIN)
-            return "casbook_payment_window_full_seconds" in text and parse_metrics(text)
-
-        with host.open_client("memory") as client:
-            return until(pay_and_scrape)
+        return parse_metrics(host.get("/metrics", LOGIN))
 
     def scrape_a_cluster_in_trouble(self):
         group = self.served_group()

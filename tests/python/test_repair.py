@@ -53,9 +53,8 @@ class Damage(Scene):
         super().setUp()
         self.paid = 0
 
-    def make_host(self, node=0, scrub="0s", archive=False):
+    def make_host(self, node=0, scrub="0s"):
         host = Host(self, node)
-        host.configure_table("journal", archive=archive)
         host.configure_table("scrub", every=scrub, bytes_per_second="1GiB")
         return host
 
@@ -241,7 +240,7 @@ class AtTheStart(Damage):
 
 class Scrub(Damage):
     def test_a_running_host_repairs_entries_small_files_and_its_archive(self):
-        group = self.serve_cluster(scrub="200ms", archive=True)
+        group = self.serve_cluster(scrub="200ms")
         host = group.leader()
         host.run("checkpoint till")
         archived = min((host.journal / "archive").glob("records-*"))
@@ -290,7 +289,7 @@ class Scrub(Damage):
         self.assertEqual(list_checkpoints(host), [newer])
 
     def test_what_a_single_host_cannot_repair_fails_its_health_until_it_is_put_right(self):
-        host = self.serve_alone(scrub="200ms", archive=True)
+        host = self.serve_alone(scrub="200ms")
         host.run("checkpoint till")
         archived = min((host.journal / "archive").glob("records-*"))
         for path, places, trouble in ((archived, [BLOCK + 40], "archive_damaged"),

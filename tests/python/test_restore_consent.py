@@ -12,7 +12,6 @@ class RestoreScene(Scene):
         super().setUp()
         self.backup = self.folder / "the backup"
         self.host = Host(self)
-        self.host.configure("journal.archive = true")
         open_accounts(self.host.start())
         self.host.run(f"backup till '{self.backup}'")
 

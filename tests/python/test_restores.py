@@ -3,12 +3,10 @@ import gzip
 import itertools
 import shutil
 import signal
-import time
 from collections import namedtuple
 
 from scene import ROOT, Host, Scene, main, open_accounts, payment, until
-
-from casbook import Transfer
+from small_table import TABLE, SmallHost, pay_sales
 
 Saved = namedtuple("Saved", "position incarnation file")
 
@@ -42,31 +40,14 @@ def commit_line(host):
 class Incarnations(Scene):
     def setUp(self):
         super().setUp()
-        self.host = Host(self)
-        self.host.config.write_text(self.host.config.read_text().replace("50000", "50"))
-        self.host.configure('arena.window = "1s"')
+        self.host = SmallHost(self)
         open_accounts(self.host.start())
         self.backup = self.folder / "backup"
         self.fillers = itertools.count()
 
-    def evict(self, *ids):
-        """Pays until the book no longer remembers these ids."""
-        def are_gone():
-            time.sleep(0.3)
-            with self.host.open_client("memory") as client:
-                for _ in range(200):
-                    client.pay(Transfer(f"f{next(self.fillers)}", "EUR").debit("bank", 1).credit("bob", 1))
-            return all(self.host.run(f"payment show till {id} --recent", None).returncode for id in ids)
-        until(are_gone)
-
     def refund(self, original, id, call="refund"):
         """Returns the text of the refusal, or None."""
-        def send():
-            said = self.host.call_session(call, id, original.file, code=None)
-            # evict() has filled the table. It has room again once IDs have expired or moved to disk.
-            is_full = "payment_window_full" in said or "has yet to move old payment IDs" in said
-            return None if is_full else [said or None]
-        return until(send)[0]
+        return self.host.call_session(call, id, original.file, code=None) or None
 
     def test_only_a_payment_of_this_history_is_refunded_by_a_saved_lookup(self):
         host = self.host
@@ -81,7 +62,8 @@ class Incarnations(Scene):
         self.assertEqual(own.position >> 48, of_sibling.position >> 48)  # the same term
         for _ in range(3):
             restart(host)
-        self.evict("kept", "own")
+        pay_sales(host, range(2 * TABLE))
+        host.run("resize till --accounts 3000")  # It leaves out the IDs that have moved to disk.
         foreign = (lost, "refund"), (lost, "refund-bare"), (of_sibling, "refund")
         for original, call in foreign:
             self.assertIn("that this book has made", self.refund(original, "never", call))
@@ -95,7 +77,7 @@ class Incarnations(Scene):
             self.assertIsNotNone(self.refund(original, "never", call))
         self.assertIsNone(self.refund(kept, "second"))
         self.assertIsNone(self.refund(own, "third"))
-        self.assertEqual(host.ask("balance till alice")[0]["available"], "1.70")
+        self.assertEqual(host.ask("balance till alice")[0]["available"], "21.70")
 
     def test_wait_tells_kept_positions_from_those_of_the_parent_and_of_an_earlier_restore(self):
         host = self.host
@@ -120,8 +102,6 @@ class Incarnations(Scene):
 
     def test_a_cursor_and_an_archive_of_another_restore_are_refused_at_equal_positions(self):
         host = self.host
-        host.configure("journal.archive = true")
-        restart(host)
         host.run(f"backup till {self.backup}")
         replace_by_restore(host, self.backup)
         paid, cursor = pay_and_look_up(host, "sibling"), commit_line(host)
@@ -140,8 +120,7 @@ class Incarnations(Scene):
 
     def test_a_cursor_is_refused_if_a_restore_dropped_the_snapshot_that_came_with_it(self):
         host = self.host
-        host.run(f"backup till {self.folder}/without-history")
-        host.configure("journal.archive = true")
+        host.run(f"backup till {self.folder}/without-history --without-archive")
         replace_by_restore(host, self.folder / "without-history")
         host.run(payment("kept"))
         host.run(f"backup till {self.backup}")
@@ -157,12 +136,8 @@ class Incarnations(Scene):
 
 
 class History(Scene):
-    def has_record(self, host, id):
-        return host.ask(f"payment show till {id}")[0]["record_held"]
-
-    def test_a_configured_archive_that_is_moved_is_made_again(self):
-        (host := Host(self)).configure("journal.archive = true")
-        open_accounts(host.start())
+    def test_an_archive_that_is_moved_is_made_again(self):
+        host = self.served_host()
         host.run("checkpoint till")
         (host.journal / "archive").rename(host.folder / "cold")
         position = int(host.ask(payment("after"))[0]["position"])
@@ -170,27 +145,6 @@ class History(Scene):
         self.assertIn("event=archive_recreated", host.daemon.said())
         ranges = [file.name.split("-")[1:] for file in (host.journal / "archive").glob("records-*")]
         self.assertTrue(any(int(first) <= position <= int(last) for first, last in ranges), ranges)
-
-    def test_a_resize_keeps_history_without_starting_to_archive(self):
-        host = self.served_host()
-        host.run(payment("sale"))
-        host.daemon.end(signal.SIGTERM)
-        host.run("resize till --accounts 3000")
-        kept = sorted((host.journal / "archive").iterdir())
-        host.start().run("refund till sale --id back")
-        host.run("checkpoint till")
-        self.assertEqual(sorted((host.journal / "archive").iterdir()), kept)
-
-        host.daemon.end(signal.SIGTERM)
-        host.run("resize till --accounts 4000 --drop-history")
-        host.start()
-        self.assertEqual([self.has_record(host, id) for id in ("sale", "back")], [True, False])
-
-        host.configure("journal.archive = true")
-        restart(host)
-        host.run("checkpoint till")
-        self.assertFalse((host.journal / "archive/paused").exists())
-        self.assertGreater(len(list((host.journal / "archive").iterdir())), len(kept) - 1)
 
     def test_the_ring_of_a_book_without_a_journal_outlives_the_upgrade_at_its_first_start(self):
         host = Host(self)

@@ -32,12 +32,12 @@ class Spill(Scene):
         super().setUp()
         self.positions = {}
 
-    def serve(self, **options):
-        open_accounts(host := SmallHost(self, **options).start())
+    def serve(self):
+        open_accounts(host := SmallHost(self).start())
         return host
 
     def serve_group(self):
-        group = Group(SmallHost(self, node, archive=False) for node in (1, 2, 3))
+        group = Group(SmallHost(self, node) for node in (1, 2, 3))
         group.configure(election_timeout="2s")
         for host in group:
             host.start()
@@ -83,7 +83,6 @@ class Spill(Scene):
         at_backup = dict(self.positions)
         self.pay_more(host)
         self.expect_all_remembered(host.reboot())
-        self.assertEqual(host.ask("status till")[0]["window"], "forever")
         self.assertRegex(host.get("/metrics"), r"casbook_id_run_ids\S* \d{4}")
         host.run(f"resize till --payments {2 * TABLE}")
         self.pay_more(host)
@@ -288,10 +287,9 @@ class Spill(Scene):
         self.expect_all_remembered(host)
 
     def test_without_the_history_payments_are_refused_until_the_run_is_back(self):
-        host = self.serve(archive=False)
+        host = self.serve()
         self.pay_more(host)
-        host.daemon.stop()
-        host.run("resize till --accounts 3000 --drop-history")
+        host.lose_history()
         lost = host.list_runs()[0]
         kept = lost.rename(self.folder / "kept")
         host.reboot().await_trouble("ids_unreadable")
@@ -327,16 +325,14 @@ class Spill(Scene):
             self.expect_all_remembered(host)
 
     def test_a_backup_without_its_runs_is_restored_only_if_the_archive_has_them(self):
-        for archive in False, True:
-            self.positions = {}
-            host = self.serve(archive=archive)
-            self.pay_more(host)
-            backup = self.folder / f"backup-{archive}"
-            host.run(f"backup till {backup}")
+        host = self.serve()
+        self.pay_more(host)
+        for code, option in (3, "--without-archive"), (0, ""):
+            backup = self.folder / f"backup-{code}"
+            host.run(f"backup till {backup} {option}")
             shutil.rmtree(backup / "ids")
             copy = SmallHost(self)
-            restored = copy.run(f"restore {backup} --dir {copy.journal}", 0 if archive else 3)
-            self.assertIn(".ids is missing", restored.stderr)
+            self.assertIn(".ids is missing", copy.run(f"restore {backup} --dir {copy.journal}", code).stderr)
         self.assertIn(".ids is missing", copy.run(f"journal verify {copy.journal}", 3).stderr)
         self.expect_all_remembered(copy.start())
 

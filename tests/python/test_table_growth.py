@@ -154,6 +154,7 @@ class TableGrowth(Scene):
 
     def test_a_failed_resize_is_not_repeated_at_once(self) -> None:
         host = self.host_near_the_end_of_its_addresses()
+        kept = (host.journal / "archive").rename(host.folder / "kept")
         (host.journal / "archive").write_text("not a directory")
         open_many(host, 100)
         host.daemon.expect("event=table_not_growing.*subject=accounts.*not a directory")
@@ -161,6 +162,7 @@ class TableGrowth(Scene):
         host.run(payment("p"))
         self.assertEqual([host.daemon.count(f"event={name}") for name in ("resize_failed", "table_not_growing")], [1, 1])
         (host.journal / "archive").unlink()
+        kept.rename(host.journal / "archive")
         host.run(f"resize till --accounts {2 * ACCOUNTS_IN_PLACE}")
         host.daemon.expect("event=trouble_over trouble=table_not_growing")
 

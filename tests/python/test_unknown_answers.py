@@ -23,7 +23,6 @@ def invoices(*amounts):
 
 class ServedScene(FileScene):
     def start_book(self):
-        self.host.configure("journal.archive = true")
         self.host.start()
 
     def empty_ring(self):
@@ -201,10 +200,9 @@ class OldPayments(ServedScene):
 
 class UnreadableIds(Scene):
     def test_a_paid_row_is_not_listed_as_unpaid(self):
-        open_accounts(host := SmallHost(self, archive=False).start())
+        open_accounts(host := SmallHost(self).start())
         pay_sales(host, range(5 * TABLE))
-        host.daemon.stop()
-        host.run("resize till --accounts 3000 --drop-history")
+        host.lose_history()
         host.list_runs()[0].unlink()
         host.reboot().await_trouble("ids_unreadable")
         path = self.folder / "rows.csv"

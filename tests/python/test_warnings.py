@@ -1,16 +1,10 @@
 """Risky settings are pointed out, and change no exit status."""
 import os
 import pty
-import re
 import signal
 import subprocess
 
-from scene import PASSWORD, Host, Process, Scene, main, until
-
-
-def list_risky_keys(daemon):
-    daemon.await_words("event=serving")
-    return re.findall(r'level=warn event=risky_default key="?([\w.]+)', daemon.said())
+from scene import PASSWORD, Process, Scene, main, until
 
 
 def hash_password(host):
@@ -18,20 +12,6 @@ def hash_password(host):
 
 
 class Warnings(Scene):
-    def test_the_daemon_names_each_key_that_is_left_to_a_risky_default(self):
-        host = Host(self)
-        for line, keys in (("", ["arena.window", "journal.archive"]), ('arena.window = "24h"', ["journal.archive"]),
-                           ("journal.archive = false", [])):
-            host.configure(line)
-            self.assertEqual(list_risky_keys(host.start().daemon), keys)
-            host.run("health till")
-            self.assertEqual(host.daemon.stop(), 0)
-        for option, keys in ("--window=24h", ["journal.archive"]), ("--archive", ["arena.window"]):
-            host.run(f"format --book till --dir {host.journal} --in-memory", None)  # unless it has a journal
-            daemon = host.spawn(f"serve --book till --dir {host.journal} --in-memory {option}")
-            self.assertEqual(list_risky_keys(daemon), keys)
-            daemon.stop()
-
     def test_health_warns_while_a_gateway_needs_no_login_over_tcp(self):
         host = self.served_host()
 

@@ -17,9 +17,8 @@ def count_lines(host: Host) -> int:
 
 
 class WholeHistory(Scene):
-    def make_host(self, node: int, archive: bool = True) -> Host:
+    def make_host(self, node: int) -> Host:
         host = Host(self, node)
-        host.configure_table("journal", archive=archive)
         host.configure_table("scrub", every="0s")
         return host
 
@@ -48,8 +47,8 @@ class WholeHistory(Scene):
         until(is_compacted)
         return group
 
-    def make_newcomer(self, group: Group, archive: bool = True) -> Host:
-        host = self.make_host(4, archive)
+    def make_newcomer(self, group: Group) -> Host:
+        host = self.make_host(4)
         host.configure_group([*group, host])
         host.configure("join = true")
         return host
@@ -140,13 +139,12 @@ class WholeHistory(Scene):
 
     def test_a_replacement_with_wrong_arguments_changes_nothing(self) -> None:
         group = self.serve()
-        new = self.make_newcomer(group, archive=False).start()
+        new = self.make_newcomer(group).start()
         address = f"{new.address}:17400"
         for arguments, words in ((f"3 3 {address}", "two different node IDs"), (f"3 2 {address}", "an unused ID"),
-                                 ("3 4 no-port", "ADDRESS: expected"), (f"3 4 {address}", "journal.archive = true")):
+                                 ("3 4 no-port", "ADDRESS: expected")):
             self.expect_refusal(group, f"cluster replace till {arguments}", words)
         self.assertEqual(sum(host.daemon.count(f"event=members .*{new.address}") for host in group), 0)
-        self.assertEqual(new.daemon.count("history_incomplete"), 0)
 
 
 main()

@@ -82,6 +82,18 @@ class Host(harness.host.Host):
         """Returns what tests/python/session_calls.cc prints."""
         return str(run(BUILD / "tests/python/session_calls", self.shm, self.book, *words, code=code).stdout)
 
+    def lose_history(self) -> None:
+        """Leaves the book of a single host without any of its records so far. The daemon is stopped afterwards."""
+        for _ in range(3):  # Each round takes a checkpoint, empties the ring and begins a segment.
+            self.daemon.stop()
+            self.clear_shm()
+            self.start()
+        self.daemon.stop()
+        files = list(self.journal.glob("archive/records-*"))
+        assert files, self.daemon.said()
+        for file in files:
+            file.unlink()
+
     def require_password(self) -> None:
         """Configures PASSWORD as that of the page and the metrics. Call it before start()."""
         file = write_secret(self.folder / "page.password", PASSWORD + "\n")

@@ -12,11 +12,10 @@ TABLE = 1000
 
 
 class SmallHost(Host):
-    arena_limits = {**Host.arena_limits, "payments": TABLE, "window": "forever"}
+    arena_limits = {**Host.arena_limits, "payments": TABLE}
 
-    def __init__(self, scene, node=0, archive=True, book="till"):
+    def __init__(self, scene, node=0, book="till"):
         super().__init__(scene, node, book)
-        self.configure_table("journal", archive=archive)
         self.runs = self.journal / "ids"
 
     def list_runs(self):

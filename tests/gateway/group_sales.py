@@ -259,7 +259,7 @@ class Joining(ClusterCase):
             wire.read()
         self.groups(f"add 1 {self.one.gateway.endpoint}")
         self.groups(f"add 2 {self.start_gateway(self.two).endpoint}")
-        self.assertEqual([row["wait"] for row in self.rows("plan")], ["", ""])
+        self.assertEqual([row["obstacles"] for row in self.rows("plan")], [[], []])
         for runs in ((0, 8191, 1), (8192, 16383, 2)), ((0, 16383, 2),), ((0, 16383, 1),):
             self.want_slots(*runs)
             until(lambda: all((row["leaving"], row["move"]) == (0, "none") for row in self.rows("show")))

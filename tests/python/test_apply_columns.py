@@ -172,10 +172,10 @@ class Templates(FileScene):
     def test_nothing_switches_the_rules_off(self):
         content = rows("Name", "Ann")
         (self.folder / "saved").write_text('{"strict": true}')
-        self.expect_refused(content, UNREAD, "--strict", "--template", "saved")
+        self.expect_refused(content, UNREAD, "--template", "saved")
         for option in "--strict=false", "--skip-message-check":
             self.assertEqual(self.command("apply", "till", self.file, "--ignore-column", "Name", option).returncode, 2)
-        self.assertEqual(self.confirm(content, "--strict", "--template", "saved").counts(), (1, 0))
+        self.assertEqual(self.confirm(content, "--template", "saved").counts(), (1, 0))
 
     def test_a_wrong_template_names_its_fault(self):
         for text, reason in (("[1]", "a JSON object"), ('{"batch": "a"}', '"batch"'), ('{"dates": "ydm"}', "dmy or mdy"),

@@ -114,7 +114,7 @@ class ToPostgres(Scene):
                  "ALTER TABLE gaps ADD state text")
         pay_cents(host, range(2000))  # more than the ring holds, so there is a gap
         for line in ["account open till carol --ledger EUR", "hold place till --id h --debit bank --amount 1 --ttl 1h",
-                     self.feed + " --once", "hold void till h", self.feed + " --once"]:
+                     self.feed + " --once --accept-gaps", "hold void till h", self.feed + " --once"]:
             host.run(line)
         for table in tables:
             self.assertEqual(self.sql(f"SELECT DISTINCT mine, postings FROM {table}"), ["7 8"], table)
@@ -165,7 +165,7 @@ class ToPostgres(Scene):
         pay_cents(restored.start(), range(50))
         self.assertIn("after a restore", restored.run(self.feed + " --once", 1).stderr)
 
-    def test_records_lost_from_the_journal_yield_a_gap_and_a_snapshot(self) -> None:
+    def test_records_lost_from_the_journal_stop_it_until_the_gap_is_accepted(self) -> None:
         host = self.served_host()
         client = self.enterContext(host.open_client(timeout=60))
         for id in "stays" * 25, "ends in the gap", "ends later":  # a long ID takes cells that are not holds
@@ -174,17 +174,16 @@ class ToPostgres(Scene):
         client.pay(Transfer.void_hold("ends in the gap"))
         for n in range(1100):
             client.open_account(str(n), "EUR")
-        pay_cents(host, range(13900))
-        pay_cents(host, range(13900, 15000), "durable")  # a block each, which fills the segment
-        for first in 15000, 15010:
-            host.run("checkpoint till")
-            pay_cents(host, range(first, first + 10))
+        pay_cents(host, range(15000))
+        host.lose_history()
+        pay_cents(host.start(), range(15000, 15020))
         client.pay(Transfer.void_hold("ends later"))
         until(lambda: "past_missing" in host.run("statement till bob --from 2001-01-01", None).stderr)
-        (strict := host.spawn(self.feed + " --refuse-gaps")).await_words("past_missing")
+        (strict := host.spawn(self.feed)).await_words("past_missing")
         strict.end()
+        self.assertEqual(self.sql("TABLE gaps") + self.sql("TABLE payments"), [])
         self.sql("INSERT INTO holds VALUES (1, 'forgotten', 'forgotten', 'bank', 1, 0, now(), 'open', 0)")
-        self.assertIn("gap", host.run(self.feed + " --once").stderr)
+        self.assertIn("gap", host.run(self.feed + " --once --accept-gaps").stderr)
         self.assertEqual(self.sql("SELECT count(*), sum(available + held), max(available), sum(held) FROM balances"),
                          ["1103 0.00 150.20 0.05"])
         self.assertEqual(self.sql("SELECT state FROM holds ORDER BY position"), ["ended", "open", "voided", "voided"])
@@ -263,16 +262,31 @@ class ToLines(Scene):
         self.assertEqual(paid(lines), ["next", "resized"])
         self.assertNotIn("gap:", feed.said())
 
-    def test_in_a_cluster_a_gap_after_the_cursor_needs_accept_gaps(self) -> None:
-        alone = self.served_host()
-        alone.run(payment("sent"))
-        feed = f"feed till --to - --after {alone.ask('feed till --to - --once')[-1]['position']}"
-        alone.run(payment("in-the-gap"))
-        alone.run(f"backup till {alone.folder}/backup")
-        host = self.served_group(alone.folder / "backup").follower()
-        (waiting := host.spawn(feed)).await_words("--accept-gaps")
+    def test_it_stops_at_a_gap_unless_gaps_are_accepted(self) -> None:
+        host = self.served_host()
+        host.run(payment("sent"))
+        resumed = f"feed till --to - --after {host.ask('feed till --to - --once')[-1]['position']}"
+        host.run(payment("in-the-gap"))
+        host.lose_history()
+        host.start().run(payment("kept"))
+        for feed in resumed, "feed till --to -":
+            (waiting := host.spawn(feed)).await_words("--accept-gaps")
+            self.assertRegex(waiting.said(), r"past_missing.*records from LSN \d+ to \d+")
+            self.assertNotIn('"commit"', waiting.said())
+            waiting.end()
+            accepting = host.spawn(feed + " --accept-gaps")
+            accepting.await_words('"kept"')
+            self.assertIn('"type":"gap"', accepting.said())
+
+    def test_dropped_history_is_a_gap_only_after_a_cursor(self) -> None:
+        host = self.served_host()
+        resumed = f"feed till --to - --after {host.ask('feed till --to - --once')[-1]['position']}"
+        host.run(payment("dropped"))
+        host.run(f"backup till {host.folder}/backup --without-archive")
+        host = self.served_group(host.folder / "backup").follower()
+        (waiting := host.spawn(resumed)).await_words("--accept-gaps")
         self.assertNotIn('"commit"', waiting.said())
-        for line in feed + " --accept-gaps", "feed till --to -":
+        for line in resumed + " --accept-gaps", "feed till --to -":
             host.spawn(line).await_words('"type":"gap"')
 
     def test_a_journal_that_cannot_be_read_is_an_error_and_no_gap(self) -> None:

@@ -118,7 +118,7 @@ class EqualOrders(Served):
                       ["--retry-refused"], ["--ids-as-written"], ["--memory"], ["--accept", ""]):
             self.assertEqual(self.command("apply", "till", self.file, *words).returncode, 2, words)
         self.assertEqual(self.received(), {"alice": 1, "bob": 2})
-        self.assertFalse(self.apply(pain("M"), "--strict").errors)
+        self.assertFalse(self.apply(pain("M")).errors)
 
 
 class Repeats(Served):

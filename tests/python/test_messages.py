@@ -117,7 +117,7 @@ class Daemons(Scene):
         self.assertNotIn("only the leader knows", group.leader().run("cluster status till").stdout)
         until(lambda: "Run the command on that host" in follower.run(payment(1), 4).stderr)
 
-    def test_slots_that_wait_for_payments_from_before_the_join_say_so(self):
+    def test_slots_that_lack_the_records_from_before_the_join_say_so(self):
         etcd, used, empty = Etcd(self), self.served_host(), Host(self).start()
         used.run(payment(1))
         used.lose_history()
@@ -125,10 +125,10 @@ class Daemons(Scene):
         for group, host in enumerate((used, empty), 1):
             gateway = host.start_gateway("--etcd", etcd.url, "--listen", host.gateway_endpoint)
             host.run(f"groups add {group} {gateway.endpoint} --etcd {etcd.url}")
-        self.assertIn("group 1 has to wait", used.run(f"groups plan --etcd {etcd.url}").stderr)
-        used.run(f"groups apply --etcd {etcd.url} --timeout 1s", None)
-        until(lambda: "payment_window_full: the book has payment IDs from before it joined"
-              in used.run(f"groups show --etcd {etcd.url}", None).stdout)
+        for command in "plan", "apply --timeout 1s":
+            refused = used.run(f"groups {command} --etcd {etcd.url}", None)
+            self.assertIn("group 1 cannot give up slots: the book has payment IDs from before it joined", refused.stderr)
+        self.assertNotEqual(refused.returncode, 0)
 
 
 main()

@@ -1,7 +1,6 @@
 """Every book remembers every ID. One that has moved to disk gives the answers of one in memory."""
 import itertools
 import re
-import shutil
 import signal
 
 from payment_files import Transfer, batch, message
@@ -18,11 +17,14 @@ NUMBERS = itertools.count()
 
 def spill_ids(host):
     """Leaves the earlier IDs only on disk, because a resize leaves out what has been spilled."""
-    for level, count in ("memory", 2 * TABLE), ("durable", 1):
-        with host.open_client(level) as client:
-            for n in itertools.islice(NUMBERS, count):
-                client.pay(casbook.Transfer(f"n{n}", "EUR").debit("bank", 1).credit("bob", 1))
-    assert list(host.journal.glob("ids/*.ids"))
+    def is_spilled():
+        for n in itertools.islice(NUMBERS, TABLE):
+            client.pay(casbook.Transfer(f"n{n}", "EUR").debit("bank", 1).credit("bob", 1))
+        return any(host.journal.glob("ids/*.ids"))
+
+    with host.open_client("memory") as client:
+        until(is_spilled)
+    host.run(payment(f"n{next(NUMBERS)}", to="bob"))
     host.run(f"resize till --accounts {host.ask('status till')[0]['accounts_max'] + 1}")
 
 
@@ -66,6 +68,7 @@ class Configurations(Scene):
         serve = f"serve --book till --dir {host.journal} --in-memory"
         for line, option in (("create other", "--window 1h"), ("create other", "--payments-per-day 9"),
                              (serve, "--window 1h"), (serve, "--archive"), (f"apply till {rows}", "--paid-before pay"),
+                             (f"apply till {rows}", "--strict"),
                              ("resize till --accounts 3000", "--window 1h"),
                              ("resize till --accounts 3000", "--drop-history")):
             self.assertIn(option.split()[0], host.run(f"{line} {option}", 2).stderr)
@@ -166,8 +169,7 @@ class Cluster(Scene):
         spill_ids(leader := group.leader())
         until(lambda: all(host.list_runs() for host in group))
         leader.daemon.end(signal.SIGKILL)
-        copy = shutil.copy(path, self.folder / "copy.csv")
-        until(lambda: group.leader().ask(f"apply till {copy}", None)[0].get("replayed") == 1)
+        until(lambda: group.leader().ask(f"apply till {path}", None)[0].get("replayed") == 1)
         self.assertEqual(read_available(group.leader()), "1.00")
 
 

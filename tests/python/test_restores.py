@@ -72,10 +72,10 @@ class Incarnations(Scene):
         for _ in range(65):  # each of them ends a term
             host.run("quarantine till on")
             until(lambda: host.run("quarantine till off", None).returncode == 0)
-        self.assertIn("no incarnation", self.refund(kept, "never", "refund-bare"))
+        self.assertIn("no incarnation", self.refund(lost, "never", "refund-bare"))
         for original, call in foreign:
             self.assertIsNotNone(self.refund(original, "never", call))
-        self.assertIsNone(self.refund(kept, "second"))
+        self.assertIsNone(self.refund(kept, "second", "refund-bare"))
         self.assertIsNone(self.refund(own, "third"))
         self.assertEqual(host.ask("balance till alice")[0]["available"], "21.70")
 
@@ -150,8 +150,9 @@ class History(Scene):
         host = Host(self)
         host.config.write_text(host.config.read_text().replace('"till"', '"older"'))
         (host.shm / "casbook.older").write_bytes(gzip.decompress((ROOT / "tests/stored/casbook.older.gz").read_bytes()))
-        before = host.ask("statement older bank")
+        self.assertIn("format_older", host.run("statement older bank", 3).stderr)
         self.assertIn("event=book_upgraded", host.start().daemon.said())
+        before = host.ask("statement older bank")
         host.daemon.end(signal.SIGTERM)
         (host.shm / "casbook.older").unlink()
         after = host.start().ask("statement older bank")

@@ -95,7 +95,7 @@ class AfterADrop(TimeScene):
             self.assertEqual([line.id for page in client.statement("alice") for line in page.items], list("c012"))
         self.assertIn("payment_missing", self.host.run("payment show till unused", 1).stderr)
         self.assertTrue(self.host.ask(payment("a"))[0]["replayed"])
-        fed = map(json.loads, self.host.run("feed till --to - --once --refuse-gaps").stdout.splitlines())
+        fed = map(json.loads, self.host.run("feed till --to - --once").stdout.splitlines())
         self.assertEqual([line["id"] for line in fed if line["type"] == "payment"], list("c012"))
 
         self.assertIn("past_missing", self.host.run(f"balance till alice --at {early}", None).stderr)

@@ -9,14 +9,12 @@ from scene import BUILD, Process, main, until
 ALICE, BOB = Transfer("alice", 100, "E1"), Transfer("bob", 300, "E3")
 BAD, CAROL = Transfer("nobody", 200, "E2"), Transfer("carol", 7, "E4")
 CHANGED = "is changed or missing in this file"
-NO_HISTORY = "lacks a part of its history"
 LONG = "a-message-id-that-has-35-characters"  # with this batch name, ids are hashes
 LONG_BATCH = "the-first-batch"
 
 
 class Corrections(FileScene):
     name, batch_name = "M", "B"
-    resizes = 0
 
     def setUp(self):
         super().setUp()
@@ -33,20 +31,8 @@ class Corrections(FileScene):
     def age_book(self):
         pass
 
-    def age_book_with_history(self):
-        self.age_book()
-
     def apply_correction(self, content, *words):
-        """Confirms no doubt but that of a book whose history a resize has deleted."""
-        applied = self.apply(content, *words)
-        if not self.resizes or NO_HISTORY not in applied.errors:
-            return applied
-        self.assertIn("the file has 1 doubt", applied.errors)
-        return self.confirm(content, *words)
-
-    def resize(self):
-        self.resizes += 1
-        self.host.run(f"resize till --accounts {64 + self.resizes}")
+        return self.apply(content, *words)
 
     def expect_paid(self, content, executed, replayed):
         checked = self.apply_correction(content, "--check")
@@ -162,7 +148,7 @@ class CorrectionsWithKeys(Corrections):
         kept.write_bytes(self.rejects.read_bytes())
         self.open("late")
         self.apply(message(self.name, batch([ALICE], name=self.batch_name), batch([late._replace(amount=25)], name="2")))
-        self.age_book_with_history()
+        self.age_book()
         self.assertEqual(self.host.ask(f"apply till {kept}", 1)[-1]["executed"], 0)
         self.assertEqual(self.received(), {"alice": 100, "late": 25})
 
@@ -173,14 +159,14 @@ class CorrectionsWithKeys(Corrections):
         head, row = self.rejects.read_text().splitlines()
         (fixed := self.folder / "fixed.csv").write_text(f"{head}\n{row.replace(row.split(',')[1], 'fix')}\n")
         self.host.run(f"apply till {fixed}")
-        self.age_book_with_history()
+        self.age_book()
         self.expect_refused(self.pain(ALICE, CAROL._replace(amount=8)), CHANGED)
         self.assertEqual(self.received(), {"alice": 100, "carol": 7})
 
     def test_a_correction_does_not_pay_what_the_rejects_paid_under_a_new_id(self):
         self.host.run("account set till carol --max-available 5")
         self.apply(self.pain(ALICE, CAROL))
-        self.age_book_with_history()
+        self.age_book()
         self.host.run("account set till carol --max-available 50")
         header, row = self.rejects.read_text().splitlines()
         cells = row.split(",")
@@ -210,17 +196,22 @@ class AfterAReboot(CorrectionsWithKeys):
 
 
 class HashedIdsAfterAResize(HashedIds):
+    def start_book(self):
+        self.host.start()
+
     def age_book(self):
-        self.resize()
+        self.host.run(f"resize till --accounts {self.host.ask('status till')[0]['accounts_max'] + 1}")
 
-    def age_book_with_history(self):
-        """A book without a journal has no history after a resize."""
 
-    def test_without_the_history_the_message_is_applied_instead_of_its_rejects(self):
-        self.apply_first(self.pain(ALICE, BAD))
+class WithoutHistory(FileScene):
+    def test_a_partly_paid_message_and_its_rejects_are_refused(self):
+        content = message(LONG, batch([ALICE, BAD], LONG_BATCH))
+        self.apply(content)
+        self.host.run("resize till --accounts 65")  # A book without a journal loses its history.
         self.open("nobody")
         self.assertEqual(self.apply_path(self.rejects).summary["outcome"], "past_missing")
-        self.expect_paid(self.pain(ALICE, BAD), 1, 1)
+        self.assertEqual(self.apply(content).summary["outcome"], "past_missing")
+        self.assertEqual(self.received(), {"alice": 100})
 
 
 class PaidByRelease02(Corrections):
@@ -228,8 +219,14 @@ class PaidByRelease02(Corrections):
 
     def apply_first(self, content):
         content = re.sub("<EndToEndId>.*?</EndToEndId>", "", content)  # it stored the text alone
-        applied = self.apply_correction(content, "--column", "user_data=")
-        self.resize()
+        return self.apply_correction(content, "--column", "user_data=")
+
+    def apply_correction(self, content, *words):
+        """Without its key, a paid transfer may seem to be of another file. This confirms no other doubt."""
+        applied = self.apply(content, *words)
+        doubts = re.findall("doubt: (.*)", applied.errors)
+        if applied.code == 2 and doubts and all("moves the same money" in doubt for doubt in doubts):
+            return self.confirm(content, *words)
         return applied
 
     def test_the_same_file_is_recognised_and_completed(self):

@@ -263,7 +263,8 @@ class Scrub(Damage):
         self.await_health(host, "a checkpoint covers damage", "warnings")
         flip_bit_at(list_checkpoints(host)[-1], BLOCK + 100)
         host.daemon.await_words("event=checkpoint_damaged")
-        self.await_recovery(host, "checkpoint_damaged")
+        until(lambda: "checkpoint_damaged" not in host.run("health till", None).stdout, host.daemon.said)
+        self.await_health(host, "archive_failed")  # No sound copy of the damaged entry is left.
         self.pay(host, 2)
         host.daemon.end()
         host.clear_shm()

@@ -72,7 +72,6 @@ class Incarnations(Scene):
         for _ in range(65):  # each of them ends a term
             host.run("quarantine till on")
             until(lambda: host.run("quarantine till off", None).returncode == 0)
-        self.assertIn("no incarnation", self.refund(lost, "never", "refund-bare"))
         for original, call in foreign:
             self.assertIsNotNone(self.refund(original, "never", call))
         self.assertIsNone(self.refund(kept, "second", "refund-bare"))

@@ -1,5 +1,7 @@
 """Runs the blocks of engine/docs/reference/upgrading.md on a journal that release 0.1 wrote."""
+import json
 import shutil
+import tarfile
 
 from administrator import Administrator
 from machine import connect_machines
@@ -32,8 +34,10 @@ class UpgradingPage(Administrator):
         self.hosts = host, = connect_machines(self, 1)
         shutil.copy(ROOT / "tests/stored/stopped.tar.gz", host.shared)
         host.type(SET_UP + RENAME_COMMANDS)
-        self.assertEqual(host.ask("status till")["format"], 7)
-        available = host.ask("balance till kyoto")["available"]
+        self.assertIn("format_older", host.type("casbook balance till kyoto", code=3).stderr)
+        with tarfile.open(ROOT / "tests/stored/stopped.tar.gz") as stored:
+            answers = [json.loads(line)["answer"] for line in stored.extractfile("journal.answers")]
+        available = next(each["available"] for each in answers if each.get("account") == "kyoto")
 
         self.follow("Upgrading one host")
         self.assertIn("event=book_upgraded", host.log())

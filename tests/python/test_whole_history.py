@@ -94,7 +94,7 @@ class WholeHistory(Scene):
         self.empty_archives(*living)
         group = Group(living)
         for host in group:
-            host.daemon.await_words("is down or runs an earlier release: node 1")
+            host.daemon.await_words("is down: node 1")
             until(lambda: is_warned(host))
         self.expect_refusal(group, "cluster remove till 1", "node 1 may have the last copy of the records 1 to")
         group.run("cluster remove till 1 --force")

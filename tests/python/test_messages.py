@@ -71,7 +71,7 @@ class Commands(FileScene):
         self.expect("refund till 1 --id r1 --amount 500", 1, "200.00 EUR is left")
         later, = self.host.ask(payment(2, level=""))
         self.host.run(f"payment forget-refunds till --before {later['position']}")
-        self.assertNotIn("window", self.expect("refund till 1 --id r2", 4, "payment_too_old", "forget-refunds"))
+        self.expect("refund till 1 --id r2", 4, "payment_too_old", "forget-refunds")
 
     def test_an_exceeded_hold_has_its_amount_in_decimals(self):
         self.host.run("hold place till --id h --debit bank --amount 80 --ttl 1h")
@@ -117,17 +117,18 @@ class Daemons(Scene):
         self.assertNotIn("only the leader knows", group.leader().run("cluster status till").stdout)
         until(lambda: "Run the command on that host" in follower.run(payment(1), 4).stderr)
 
-    def test_slots_that_wait_for_payments_from_before_the_join_say_so(self):
+    def test_slots_that_lack_the_records_from_before_the_join_say_so(self):
         etcd, used, empty = Etcd(self), self.served_host(), Host(self).start()
         used.run(payment(1))
-        used.run("resize till --accounts 5000 --drop-history")
+        used.lose_history()
+        used.start()
         for group, host in enumerate((used, empty), 1):
             gateway = host.start_gateway("--etcd", etcd.url, "--listen", host.gateway_endpoint)
             host.run(f"groups add {group} {gateway.endpoint} --etcd {etcd.url}")
-        self.assertIn("group 1 has to wait", used.run(f"groups plan --etcd {etcd.url}").stderr)
-        used.run(f"groups apply --etcd {etcd.url} --timeout 1s", None)
-        until(lambda: "payment_window_full: the book has payment IDs from before it joined"
-              in used.run(f"groups show --etcd {etcd.url}", None).stdout)
+        for command in "plan", "apply --timeout 1s":
+            refused = used.run(f"groups {command} --etcd {etcd.url}", None)
+            self.assertIn("group 1 cannot give up slots: the book has payment IDs from before it joined", refused.stderr)
+        self.assertNotEqual(refused.returncode, 0)
 
 
 main()

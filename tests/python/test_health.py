@@ -172,7 +172,7 @@ class Cluster(HealthScene):
             self.skipTest(hang.said())
         running.run(payment("unsynced"))
         self.assertEqual(self.await_trouble(slow, "disk_stalled", "problems"), 1)
-        self.assertRegex(read_readiness(slow), "^not ready: disk_stalled")
+        self.assertRegex(read_readiness(slow), r"^not ready: (.*\n)+disk_stalled: ")
         leader = running.leader()
         self.assertEqual(self.await_trouble(leader, "node_lagging", "warnings"), 0)
         self.assertIn(f"node_lagging: node {slow.node} ", read_readiness(leader))

@@ -55,11 +55,12 @@ class RetryLoops(Scene):
         host = group.follower()
         until(lambda: host.run("balance till bob", None).returncode == 0)
         self.start_payers(host)
+        self.send("forwarded")
+        self.expect("-forwarded paid")
         self.send("elected")
-        self.expect("retrying: not_leader")
         group.run(f"cluster transfer till {host.node}")
         self.expect("-elected paid")
-        self.assertEqual(host.ask("balance till alice")[0]["available"], "2.00")
+        self.assertEqual(host.ask("balance till alice")[0]["available"], "4.00")
 
 
 main()

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <deque>
+#include <list>
 
 #include "base/condition.h"
 #include "client/calls/request_queue.h"

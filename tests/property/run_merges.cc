@@ -30,9 +30,8 @@ std::vector<uint64_t> draw_sizes() {
 class IdRunModel {
  public:
   void add(uint64_t entries) {
-    runs_.push_back({.incarnation = incarnation_,
-                     .entries = entries,
-                     .summary = {.range = {end_, end_ + 1}}});
+    runs_.push_back(
+        {.incarnation = incarnation_, .entries = entries, .summary = {.range = {end_, end_ + 1}}});
     ++end_;
   }
   void restore() {

@@ -218,7 +218,8 @@ Result<Recovery> recover_into(arena::Mapping& mapping, Storage& storage, const A
   base::fault_point(FaultPoint::recover_after_load);
   const uint64_t term = state.reserved_term + 1;
   if (term >= kTermMax) return journal::no_term_left();
-  if (auto promised = promise_term(storage, state, term + 1); !promised) return promised.error();  // N1
+  if (auto promised = promise_term(storage, state, term + 1); !promised)
+    return promised.error();  // N1
   const commit::Store store(mapping);
   log::set_journal(store, {state.journal_id, state.reserved_term});
   const journal::BookShape shape{.header = mapping.header(),

@@ -70,16 +70,19 @@ Result<void> checkpoint_resized_book(const Config& config, const std::shared_ptr
   const auto decoded = journal::decode_resize_order(entry.body);
   CASBOOK_ASSERT(decoded);
   const journal::ResizeOrder& order = *decoded;
-  const auto planned = plan_ordered_file(*old->mapping, config.create.directory, config.book, order);
+  const auto planned =
+      plan_ordered_file(*old->mapping, config.create.directory, config.book, order);
   if (!planned) return planned.error();
   if (planned->geometry.is_converted() && !old->mapping->geometry().is_converted()) {
     Result<void> done = migration::write_converted_runs(old, entry.last());
-    if (done) done = history::drop_missing_beginning(storage.describe(), log::last_position(old->store));
+    if (done)
+      done = history::drop_missing_beginning(storage.describe(), log::last_position(old->store));
     if (!done) return done;
   }
   return arena::create_unnamed(*planned, [&](arena::Mapping& next) -> Result<void> {
     commit::Store::format_cells(next);
-    auto filled = fill_next_file(old->store, next, entry.last(), order.date_ms, {order.former_horizon});
+    auto filled =
+        fill_next_file(old->store, next, entry.last(), order.date_ms, {order.former_horizon});
     if (!filled) return filled;
     // The new file would not be quarantined, and its checkpoint would preserve the damage.
     if (old->store.closed_code() == Code::quarantined) return Code::quarantined;

@@ -55,7 +55,8 @@ class Resize {
   // Archives what is durable, and all the rest if the book is closed.
   Result<void> archive_history(const std::string& directory) const {
     const auto kept = history::update_archive(directory, old_, log::durable_position(old_));
-    return kept && !(gate() & 1) ? history::archive_ring(directory, old_, log::log_end(old_)) : kept;
+    return kept && !(gate() & 1) ? history::archive_ring(directory, old_, log::log_end(old_))
+                                 : kept;
   }
 
   Result<void> resize_in_memory() {
@@ -132,7 +133,7 @@ class Resize {
   // Fills the formatted file `next` from the closed book, and writes a journal for it beside the
   // old one.
   Result<journal::Installation> copy_shut_book(arena::Mapping& next,
-                                             journal::Storage& storage) const {
+                                               journal::Storage& storage) const {
     const Position last = log::durable_position(old_);
     auto end = journal::end_at(storage, log::journal_of(old_).id, last.lsn());
     if (!end) return end.error();
@@ -155,7 +156,7 @@ class Resize {
   // Does the same for a book that is still taking payments. Instead of fsck, a second thread runs
   // the much faster comparison that each checkpoint uses.
   Result<journal::Installation> copy_served_book(arena::Mapping& next,
-                                               journal::Storage& storage) const {
+                                                 journal::Storage& storage) const {
     if (auto shut = service_->shut_book(); !shut) return shut.error();
     if (gate() & 1 || log::last_position(old_) != log::durable_position(old_))
       return Code::quarantined;  // a quarantine was set and lifted meanwhile
@@ -236,7 +237,7 @@ Result<void> resize_served(const std::shared_ptr<api::Core>& core,
 }
 
 Result<void> resize_or_ask(const std::string& directory, const std::string& book,
-                              const NewLimits& limits, const AskDaemon& ask) {
+                           const NewLimits& limits, const AskDaemon& ask) {
   base::arm_fault_from_environment();
   auto mapping = arena::attach(directory, book, arena::Access::read_write);
   if (!mapping) return mapping.error();

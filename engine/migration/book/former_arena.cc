@@ -45,8 +45,9 @@ Result<std::optional<FormerArena>> FormerArena::lock(const std::string& director
     return arena::os_error(errno, "cannot open", path);
   if (!arena::try_lock_byte(former.file_, arena::kDaemonLockOffset))
     return base::error_of(Code::already_served,
-                          path + " is being converted, or is served by a daemon of an earlier "
-                                 "release. Restart that daemon with this release");
+                          path +
+                              " is being converted, or is served by a daemon of an earlier "
+                              "release. Restart that daemon with this release");
   (void)!former.read(0, std::as_writable_bytes(std::span(&former.header_, 1)));  // see plan_copy()
   if (auto unused = former.lock_attachments(); !unused) return unused.error();
   (void)!former.read(0, former.page_->bytes);
@@ -58,7 +59,8 @@ Result<void> FormerArena::read(uint64_t offset, std::span<std::byte> bytes) cons
   while (!bytes.empty()) {
     const ssize_t count = pread(file_.fd(), bytes.data(), bytes.size(), static_cast<off_t>(offset));
     if (count < 0) return arena::os_error(errno, "cannot read", path_);
-    if (count == 0) return base::error_of(Code::truncated, path_ + " is shorter than its header says");
+    if (count == 0)
+      return base::error_of(Code::truncated, path_ + " is shorter than its header says");
     offset += static_cast<uint64_t>(count);
     bytes = bytes.subspan(static_cast<size_t>(count));
   }
@@ -69,11 +71,13 @@ Result<void> FormerArena::read(uint64_t offset, std::span<std::byte> bytes) cons
 Result<void> FormerArena::lock_attachments() const {
   const uint64_t slots = header_.regions[static_cast<uint32_t>(Region::attachments)].offset;
   std::string holders;
-  for (uint64_t index = 0; index < std::min<uint64_t>(header_.geometry.attachments, kAttachmentsMax); ++index) {
+  for (uint64_t index = 0;
+       index < std::min<uint64_t>(header_.geometry.attachments, kAttachmentsMax); ++index) {
     if (arena::try_lock_byte(file_, arena::kLifeLockOffset + index)) continue;
     uint64_t pid = 0;
-    (void)!read(slots + index * sizeof(arena::AttachmentSlot) + offsetof(arena::AttachmentSlot, pid),
-                std::as_writable_bytes(std::span(&pid, 1)));
+    (void)!read(
+        slots + index * sizeof(arena::AttachmentSlot) + offsetof(arena::AttachmentSlot, pid),
+        std::as_writable_bytes(std::span(&pid, 1)));
     holders += (holders.empty() ? "process " : ", process ") + std::to_string(pid);
   }
   if (holders.empty()) return {};
@@ -134,7 +138,8 @@ Result<void> FormerArena::copy_regions(const arena::Mapping& to, arena::Doubling
 Result<std::shared_ptr<api::Core>> FormerArena::copy() const {
   const auto stale = arena::find_journal_of_stale(file_, path_);
   if (!stale) return stale.error();
-  if (*stale != 0) return base::error_of(Code::book_missing, path_ + " is from before the last boot");
+  if (*stale != 0)
+    return base::error_of(Code::book_missing, path_ + " is from before the last boot");
   auto request = plan_copy();
   if (!request) return request.error();
   auto mapping = arena::create_private(*request);

@@ -47,7 +47,7 @@ class FormerArena {
 
   arena::OsFile file_;
   std::string path_;
-  struct stat status_ {};
+  struct stat status_{};
   std::unique_ptr<HeaderPage> page_ = std::make_unique<HeaderPage>();
   arena::FixedHeader header_{};
 };

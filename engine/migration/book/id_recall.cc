@@ -65,9 +65,11 @@ void keep_distinct(std::vector<SpillWords>& group) {
     const SpillEntry entry(group[i].data());
     const auto supersedes = [&](const SpillWords& words) {
       const SpillEntry other(words.data());
-      return &words != &group[i] && (is_same_entry(entry, other) || is_refusal_of_paid(entry, other));
+      return &words != &group[i] &&
+             (is_same_entry(entry, other) || is_refusal_of_paid(entry, other));
     };
-    if (std::ranges::any_of(group, supersedes)) group.erase(group.begin() + static_cast<ptrdiff_t>(i));
+    if (std::ranges::any_of(group, supersedes))
+      group.erase(group.begin() + static_cast<ptrdiff_t>(i));
   }
 }
 
@@ -80,7 +82,8 @@ class RunSorter {
   Result<void> add(const SpillEntry& entry) {
     SpillWords words = respell(entry);
     // The converted buckets send a lookup to the runs only for dates up to the conversion.
-    if (entry.is_id() && entry.form().own_time_ms() > recent_ms_) words[0] |= SpillEntry::kFilteredBit;
+    if (entry.is_id() && entry.form().own_time_ms() > recent_ms_)
+      words[0] |= SpillEntry::kFilteredBit;
     builder_.add(SpillEntry(words.data()));
     return builder_.size() < kSortedEntriesMax ? Result<void>() : write_piece();
   }
@@ -187,8 +190,9 @@ class IdRecall {
       const auto chain = spill::open_chain(runs_path_);
       if (!chain) return chain.error();
       for (const book::SpillRange& gap : spill::find_gaps(chain->ranges(), spilled))
-        if (auto repaired = is_from_records ? spill::rebuild_runs(timeline_, gap, never)
-                                            : spill::restore_from_spare_runs(directory_, gap, never);
+        if (auto repaired = is_from_records
+                                ? spill::rebuild_runs(timeline_, gap, never)
+                                : spill::restore_from_spare_runs(directory_, gap, never);
             !repaired)
           return repaired.error();
     }
@@ -287,14 +291,16 @@ Result<void> write_converted_runs(const std::shared_ptr<api::Core>& former, Posi
 Result<void> expect_room_for_runs(const std::shared_ptr<api::Core>& former, uint64_t other_bytes) {
   IdRecall recall(former);
   if (auto opened = recall.open(); !opened) return opened;
-  return expect_disk_room(history::find_journal_directory(*former), recall.estimate_bytes() + other_bytes);
+  return expect_disk_room(history::find_journal_directory(*former),
+                          recall.estimate_bytes() + other_bytes);
 }
 
 Result<void> expect_disk_room(const std::string& directory, uint64_t bytes) {
   const uint64_t free_bytes =
       journal::DirectoryStorage::at(directory).find_free_bytes().value_or(UINT64_MAX);
   if (free_bytes >= bytes) return {};
-  return base::error_of(Code::no_space, "the conversion needs " + std::to_string((bytes >> 20) + 1) + " MiB in " +
+  return base::error_of(Code::no_space, "the conversion needs " +
+                                            std::to_string((bytes >> 20) + 1) + " MiB in " +
                                             directory + ", but only " +
                                             std::to_string(free_bytes >> 20) + " MiB are free");
 }

@@ -2,7 +2,8 @@
 // history if a finite window has evicted it. Each ID gets its canonical spelling.
 //
 // An ID that was paid and later refused keeps only its payment, so that a retry is never declined
-// after it has moved money. An ID that was paid twice keeps both payments, and the later one answers.
+// after it has moved money. An ID that was paid twice keeps both payments, and the later one
+// answers.
 #pragma once
 
 #include "api/core.h"
@@ -20,7 +21,8 @@ Result<std::vector<book::SpillWords>> recall_ids(const std::shared_ptr<api::Core
 // Errors: no_space, with the bytes needed; damaged; those of the history and of the disk.
 Result<void> write_converted_runs(const std::shared_ptr<api::Core>& former, Position last);
 // Checks that the journal's disk has room for those runs, and for `other_bytes`.
-Result<void> expect_room_for_runs(const std::shared_ptr<api::Core>& former, uint64_t other_bytes = 0);
+Result<void> expect_room_for_runs(const std::shared_ptr<api::Core>& former,
+                                  uint64_t other_bytes = 0);
 // Errors: no_space, with both figures.
 Result<void> expect_disk_room(const std::string& directory, uint64_t bytes);
 

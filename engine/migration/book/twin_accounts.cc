@@ -46,7 +46,8 @@ Result<std::map<uint64_t, ExternalId>> plan_renames(const book::Accounts& accoun
     const bool is_taken = std::ranges::any_of(indexes, has_new_id);
     if (old == indexes.end() && is_taken) continue;
     if (old == indexes.end()) return refuse("the ID of an account, as it is stored");
-    const bool is_planned = std::ranges::any_of(planned | std::views::values, std::bind_front(are_twins, id->value));
+    const bool is_planned =
+        std::ranges::any_of(planned | std::views::values, std::bind_front(are_twins, id->value));
     if (is_taken || is_planned) return refuse("a new ID that no account has");
     planned[*old] = id->value;
   }

@@ -13,7 +13,8 @@ struct DeletedKey {
 };
 
 inline constexpr std::array kDeletedKeys{
-    DeletedKey{"arena.payments_per_day", "A book remembers every ID, and its daemon moves old ones to disk"},
+    DeletedKey{"arena.payments_per_day",
+               "A book remembers every ID, and its daemon moves old ones to disk"},
     DeletedKey{"arena.window", "A book remembers every payment ID"},
     DeletedKey{"cluster.forward", "A follower always forwards calls to its leader"},
     DeletedKey{"journal.archive", "Every journal has an archive"},

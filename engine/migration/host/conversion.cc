@@ -45,25 +45,26 @@ std::string advise_removal(const Config& config) {
 }
 
 Error describe_foreign_arena(const FormerArena& arena, const Config& config) {
-  return error_of(Code::foreign_journal, arena.path() + " does not belong to the journal in " +
-                                             config.journal.directory +
-                                             ". Check journal.directory, or " + advise_removal(config));
+  return error_of(Code::foreign_journal,
+                  arena.path() + " does not belong to the journal in " + config.journal.directory +
+                      ". Check journal.directory, or " + advise_removal(config));
 }
 
 Result<void> expect_arena_of(const FormerArena& arena, uint64_t journal_id, const Config& config) {
-  if (arena.journal_id() != journal_id && arena.plan_copy()) return describe_foreign_arena(arena, config);
+  if (arena.journal_id() != journal_id && arena.plan_copy())
+    return describe_foreign_arena(arena, config);
   if (!arena.is_quarantined()) return {};
-  return error_of(Code::quarantined, arena.path() +
-                                         " is quarantined. Lift that with the earlier release, or " +
-                                         advise_removal(config) + ", so that it is rebuilt from the journal");
+  return error_of(Code::quarantined,
+                  arena.path() + " is quarantined. Lift that with the earlier release, or " +
+                      advise_removal(config) + ", so that it is rebuilt from the journal");
 }
 
 uint64_t count_new_segment_bytes(const Config& config) {
   return journal::kSegmentBytesMin + 2 * config.journal.segment_bytes;
 }
 
-// Two books exist at once: the former one from the journal, and the converted one. The disk's figure
-// is a lower bound, because the rest is known only after the replay.
+// Two books exist at once: the former one from the journal, and the converted one. The disk's
+// figure is a lower bound, because the rest is known only after the replay.
 Result<void> expect_room(const Config& config, const journal::CheckpointHeader& state,
                          const std::optional<FormerArena>& arena) {
   const auto request = journal::request_of(state.shape, config.create.directory);
@@ -145,8 +146,9 @@ class HostConversion {
     const auto segments = end ? journal::list_segments(storage_, state_.journal_id) : end.error();
     if (!segments) return segments.error();
     if (segments->empty()) return error_of(Code::damaged, storage_.describe() + " has no segment");
-    auto follower = log::Follower::open(store, {}, log::kJournalFollower,
-                                        log::FullPolicy::refuse_payments, log::Follower::Start::oldest);
+    auto follower =
+        log::Follower::open(store, {}, log::kJournalFollower, log::FullPolicy::refuse_payments,
+                            log::Follower::Start::oldest);
     if (!follower) return follower.error();
     const auto appender = journal::Appender::open(
         storage_, state_.journal_id, segments->back().header.shape, *end, appender_options());
@@ -198,10 +200,12 @@ class HostConversion {
   Result<void> expect_room_on_disk() const {
     const auto segments = journal::list_segments(storage_, state_.journal_id);
     if (!segments) return segments.error();
-    const uint64_t records = segments->empty() ? 0 : end_.next_lsn - segments->front().header.next_lsn;
-    return expect_room_for_runs(former_, records * kArchivedRecordBytes +
-                                former_->accounts.accounts_opened() * kCheckpointAccountBytes +
-                                count_new_segment_bytes(config_));
+    const uint64_t records =
+        segments->empty() ? 0 : end_.next_lsn - segments->front().header.next_lsn;
+    return expect_room_for_runs(former_,
+                                records * kArchivedRecordBytes +
+                                    former_->accounts.accounts_opened() * kCheckpointAccountBytes +
+                                    count_new_segment_bytes(config_));
   }
 
   Result<void> convert_journal() {
@@ -225,7 +229,8 @@ class HostConversion {
     if (!next) return next.error();
     commit::Store::format_cells(**next);
     const int64_t date_ms = book::read_book_date(former_->store);
-    if (auto filled = daemon::fill_next_file(former_->store, **next, end_.position(), date_ms); !filled)
+    if (auto filled = daemon::fill_next_file(former_->store, **next, end_.position(), date_ms);
+        !filled)
       return filled.error();
     auto shape = journal::shape_of(*request);
     if (!shape) return shape.error();
@@ -242,12 +247,13 @@ class HostConversion {
     if (!source) return source.error();
     std::erase_if(subscribers_, [](const auto& one) { return one.name == log::kJournalFollower; });
     uint64_t incarnation = 0;
-    const auto built =
-        daemon::build_alone(storage_, *source, state_, appender_options(), [&](log::LogWriter& writer) {
+    const auto built = daemon::build_alone(
+        storage_, *source, state_, appender_options(), [&](log::LogWriter& writer) {
           const arena::Mapping& mapping = writer.store().mapping();
           incarnation = mapping.header().incarnation;
           daemon::introduce_daemon(mapping.journal(), storage_.describe());
-          mapping.journal().state.store_relaxed(static_cast<uint64_t>(arena::JournalState::stopped));
+          mapping.journal().state.store_relaxed(
+              static_cast<uint64_t>(arena::JournalState::stopped));
           return daemon::keep_subscribers(subscribers_, writer.store());
         });
     if (!built) return built.error();
@@ -322,7 +328,8 @@ Result<Converted> convert_stopped_book(Config config, std::span<const std::strin
 // A node's arena has nothing that its journal or the other hosts lack.
 Result<void> prepare_node(const Config& config, journal::DirectoryStorage& storage) {
   const std::string& directory = config.create.directory;
-  if (arena::attach(directory, config.book, arena::Access::read_only, arena::Layouts::any)) return {};
+  if (arena::attach(directory, config.book, arena::Access::read_only, arena::Layouts::any))
+    return {};
   const auto arena = FormerArena::lock(directory, config.book);
   const auto state = arena ? daemon::open_journal(storage) : arena.error();
   if (!state) return state.error();

@@ -26,8 +26,8 @@ daemon::NewLimits plan_limits(const arena::Geometry& geometry,
 // A payment takes more room as a copy than it did before, so the floor may rise meanwhile.
 void copy_ring(const commit::Store& from, const commit::Store& to) {
   const uint64_t end = log::log_end(from);
-  const uint64_t first =
-      end - std::min(end - log::log_floor(from), api::find_planned_records(to.mapping().geometry()));
+  const uint64_t first = end - std::min(end - log::log_floor(from),
+                                        api::find_planned_records(to.mapping().geometry()));
   base::AtomicU64& floor = to.control().retention.lo;
   floor.initialise(first);
   log::LogWriter writer(to, 0);
@@ -45,7 +45,8 @@ Result<void> convert_unserved_book(const FormerArena& arena, std::span<const std
   if (arena.is_quarantined())
     return base::error_of(Code::quarantined,
                           arena.path() + " is quarantined. Lift that with the earlier release");
-  if (auto fits = expect_memory_room(arena.directory(), 2 * arena.count_bytes()); !fits) return fits;
+  if (auto fits = expect_memory_room(arena.directory(), 2 * arena.count_bytes()); !fits)
+    return fits;
   const auto former = arena.copy();
   if (!former) return former.error();
   const commit::Store& old = (*former)->store;

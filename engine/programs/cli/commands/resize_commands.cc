@@ -96,8 +96,7 @@ void remind_of_configuration(const std::string& name, const Common& common) {
 ExitCode resize(const ResizeArguments& arguments, const Common& common) {
   if (arguments.limits == daemon::NewLimits{})
     return refuse_usage(common, "expected a limit to change, like --accounts 100000");
-  const auto done =
-      daemon::resize(common.directory, arguments.book, arguments.limits);
+  const auto done = daemon::resize(common.directory, arguments.book, arguments.limits);
   if (!done) return refuse(common, done.error());
   print_book(arguments.book, arena::kFormatVersion, common);
   remind_of_configuration(arguments.book, common);
@@ -115,7 +114,7 @@ void add_resize_commands(Menu& menu) {
   add_book(command, arguments->book);
   add_whole_number(command, "--accounts", limits.accounts, "Maximum number of accounts");
   add_whole_number(command, "--payments", limits.payments,
-                       "Maximum payment IDs in memory, with IDs of up to 16 bytes");
+                   "Maximum payment IDs in memory, with IDs of up to 16 bytes");
   add_whole_number(command, "--leases", limits.leases,
                    "Maximum number of leases held at the same time");
   add_whole_number(command, "--holds", limits.holds,
@@ -131,7 +130,8 @@ void add_resize_commands(Menu& menu) {
                   "Configuration file of the book (default: BOOK.toml, here or in /etc/casbook)")
       ->type_name("FILE");
   upgrading
-      .add_option("--rename", arguments->renames, "Give the account OLD the ID NEW first (may be repeated)")
+      .add_option("--rename", arguments->renames,
+                  "Give the account OLD the ID NEW first (may be repeated)")
       ->type_name("OLD=NEW")
       ->allow_extra_args(false);
 }

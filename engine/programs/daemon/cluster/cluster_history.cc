@@ -148,7 +148,8 @@ Result<void> ClusterHistory::gather(const commit::Store& book, const MustStop& m
     return source.stored_ranges && source.stored_ranges->committed_lsn >= last_lsn;
   };
   const int64_t until_ns = base::monotonic_ns() + kSilentHostWaitNs;
-  for (; !must_stop(); std::this_thread::sleep_for(std::chrono::nanoseconds(kFetchPauseNsMin / 10))) {
+  for (; !must_stop();
+       std::this_thread::sleep_for(std::chrono::nanoseconds(kFetchPauseNsMin / 10))) {
     if (describe_own().committed.lsn() < last_lsn) continue;
     const auto own = ask({config_.cluster.node, ""}, must_stop);
     if (!own) return own.error();

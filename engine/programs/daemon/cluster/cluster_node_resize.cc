@@ -52,8 +52,9 @@ void ClusterNode::convert_if_due(const std::shared_ptr<api::Core>& core) {
         room ? order_resize(find_present_limits(*core), Reservation::of_majority) : room.error();
     if (ordered || ordered.error().code == Code::not_leader)
       return clear_troubles("book_not_upgraded");
-    raise_trouble({.name = "book_not_upgraded",
-                   .text = "the book is not served until it is converted: " + ordered.error().message()});
+    raise_trouble(
+        {.name = "book_not_upgraded",
+         .text = "the book is not served until it is converted: " + ordered.error().message()});
   });
 }
 
@@ -80,7 +81,8 @@ Result<Json> ClusterNode::handle_upgrade_request(const Json& request) {
     renamed = migration::rename_accounts(writer, renames.get<std::vector<std::string>>());
   });
   if (renamed) renamed = migration::expect_room_for_runs(core);
-  const auto tried = renamed ? try_resize(config_, core->store, find_present_limits(*core)) : renamed.error();
+  const auto tried =
+      renamed ? try_resize(config_, core->store, find_present_limits(*core)) : renamed.error();
   return tried ? Result<Json>(Json::object()) : tried.error();
 }
 
@@ -101,8 +103,7 @@ Result<void> ClusterNode::reserve_on_peers(const MemoryRequest& request, Reserva
   const auto is_running = [this](uint64_t id) {
     const std::lock_guard lock(mutex_);
     const std::chrono::nanoseconds silence(base::monotonic_ns() - node_->transport().heard_ns(id));
-    return !growing_.must_stop() &&
-           silence < 2 * config_.cluster.election_timeout;
+    return !growing_.must_stop() && silence < 2 * config_.cluster.election_timeout;
   };
   std::unique_lock lock(mutex_);
   const std::vector<raft::Server> members = node_->rules().configuration().servers;

@@ -53,9 +53,7 @@ Json describe_history_of(const ClusterHistory& history, const raft::Server& host
   const history::RangeSet all{{stored_ranges->dropped_lsn + 1, stored_ranges->committed_lsn}};
   const uint64_t missing =
       count_present(history::subtract_ranges(all, stored_ranges->list_sound()));
-  return {{"answers", true},
-          {"records", count_present(all)},
-          {"missing", missing}};
+  return {{"answers", true}, {"records", count_present(all)}, {"missing", missing}};
 }
 
 }  // namespace casbook::daemon

@@ -19,12 +19,9 @@ constexpr std::chrono::milliseconds kResizeTimeout = std::chrono::minutes(10);
 constexpr std::chrono::milliseconds kOutcomePoll{10};
 
 constexpr std::pair<const char*, std::optional<uint64_t> NewLimits::*> kLimitFields[] = {
-    {"accounts", &NewLimits::accounts},
-    {"payments", &NewLimits::payments},
-    {"leases", &NewLimits::leases},
-    {"holds", &NewLimits::holds},
-    {"ledgers", &NewLimits::ledgers},
-    {"sessions", &NewLimits::sessions},
+    {"accounts", &NewLimits::accounts}, {"payments", &NewLimits::payments},
+    {"leases", &NewLimits::leases},     {"holds", &NewLimits::holds},
+    {"ledgers", &NewLimits::ledgers},   {"sessions", &NewLimits::sessions},
     {"records", &NewLimits::records}};
 
 bool has_daemon_failed(const commit::Store& store) {
@@ -87,7 +84,8 @@ Result<void> await_cluster_conversion(const std::string& directory, const std::s
     const auto file = arena::attach(directory, book, arena::Access::read_only);
     if (file) return {};
     if (Clock::now() >= until) return file.error();
-    const auto answer = send_request(directory, book, {{"command", "upgrade"}, {"renames", renames}});
+    const auto answer =
+        send_request(directory, book, {{"command", "upgrade"}, {"renames", renames}});
     const Code code = answer ? Code{} : answer.error().code;
     const bool is_silent = code == Code::not_served || code == Code::outcome_unknown;
     if (!is_silent) heard = Clock::now();
@@ -142,7 +140,8 @@ Result<void> ask_host_to_resize(const std::string& directory, const std::string&
                   "another process holds " + book + " and takes no request for a resize");
 }
 
-Result<void> resize(const std::string& directory, const std::string& book, const NewLimits& limits) {
+Result<void> resize(const std::string& directory, const std::string& book,
+                    const NewLimits& limits) {
   return resize_or_ask(directory, book, limits, [&](bool is_replicated) {
     return is_replicated ? ask_cluster_to_resize(directory, book, limits)
                          : ask_host_to_resize(directory, book, limits);

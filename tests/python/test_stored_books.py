@@ -140,8 +140,9 @@ class Twins(Scene):
 
 class Backups(Scene):
     def test_each_one_is_restored_and_served_also_after_crashes(self):
+        """A restored journal has only the checkpoint that the conversion replaces, so no file is removed."""
         for release in RELEASES:
-            for points in (), STEPS:
+            for points in (), [point for point in STEPS if point != "copy_after_remove"]:
                 with own_scene(self, release, len(points)):
                     host = StoredHost(self, release, "backup")
                     crash_at(host, *points)

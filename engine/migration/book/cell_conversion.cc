@@ -72,6 +72,7 @@ Result<void> convert_cells(const commit::Store& from, const commit::Store& to, P
 Result<void> convert_cells(const commit::Store& from, const commit::Store& to, Position last,
                            std::span<const book::SpillWords> entries) {
   if (auto converted = convert_all_but_ids(from, to, last, 0); !converted) return converted;
+  put_state_word(to, book::kCopiedRing, 1, last);
   const int64_t date_ms = book::read_book_date(from);
   book::IdCopy ids(from, to, date_ms);
   ids.keep_gone(date_ms);

@@ -27,10 +27,9 @@ constexpr size_t kSortedEntriesMax = 2'000'000;  // Sorting them takes about 200
 constexpr uint64_t kLongEntryBytes = 64;
 constexpr const char* kPiecesName = "ids.converting";
 
-// Returns the latest GONE of the table.
+// Returns the latest GONE of the table. The table may still have a spilled ID that no run has kept.
 Result<int64_t> recall_tables(const api::Core& core, const TakeEntry& take) {
-  const uint64_t spilled = book::read_spill_state(core.store, core.tables).spilled;
-  return book::scan_tables(core.store, {spilled, UINT64_MAX}, take);
+  return book::scan_tables(core.store, {0, UINT64_MAX}, take);
 }
 
 // Refunded sums and the blocks of files never expired, so it leaves them out.

@@ -47,6 +47,7 @@ enum HoldWord : uint32_t {
   kSpilled = 7,
   kReuseHorizon = 10,  // see PaymentIds::reuse_horizon(); words 8 and 9 belong to migration/
   kDoublings = arena::kDoublingsWord,
+  kCopiedRing = 12,  // The records up to its version were copied from a file with other cells.
 };
 // These extend HoldState. The keys of the first three have two words. sharding/crossing/
 // describes orders and decisions.

@@ -6,6 +6,7 @@
 
 #include "base/hash.h"
 #include "base/quote.h"
+#include "book/accounts/hold_table.h"
 #include "book/accounts/payment_record.h"
 #include "book/accounts/reading.h"
 #include "book/pay/hold_reading.h"
@@ -99,6 +100,7 @@ bool follow(const commit::Store& store, uint64_t from, uint64_t to, AuditReport&
   Chain chain(report.problems);
   log::Record record;
   Position last;
+  const Position copied{commit::peek_word(store, Tables(store).hold(0), kCopiedRing).version};
   for (uint64_t lsn = from; lsn < to; ++lsn) {
     const log::Fetch result = log::fetch(store, lsn, record);
     if (result == log::Fetch::damaged) {
@@ -106,7 +108,7 @@ bool follow(const commit::Store& store, uint64_t from, uint64_t to, AuditReport&
       break;
     }
     if (result != log::Fetch::got) return false;
-    chain.follow(record);
+    if (record.position > copied) chain.follow(record);
     if (may_have_terms(record) && !matches_payments(Tables(store), record) &&
         report.problems.size() < kProblemsMax)
       report.problems.push_back("record " + std::to_string(record.position.value) +

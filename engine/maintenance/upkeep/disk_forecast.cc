@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <array>
-#include <atomic>
 #include <map>
 #include <numeric>
 
 #include <sys/stat.h>
 
+#include "base/atomic.h"
 #include "book/spill/run_format.h"
 #include "history/index/index_files.h"
 #include "journal/directory_storage.h"
@@ -20,7 +20,8 @@ namespace {
 // The trouble is raised below the first time, and cleared from the second on.
 constexpr std::chrono::days kDiskWarningBelow{30}, kDiskCalmFrom{35};
 
-std::atomic<std::chrono::seconds> published_full_in{kForecastMax};
+// Counted back from kForecastMax, so that the initial zero means that there is no forecast.
+base::PrivateAtomic<int64_t> published_seconds_below_max;
 
 // A burst may straddle two slices, so the busiest pair of neighbours is left out.
 double estimate_growth_in(std::span<const DatedBytes> history, int64_t begin_ms, int64_t end_ms) {
@@ -122,7 +123,7 @@ DiskForecast forecast_disks(std::span<const GrowingFolder> folders) {
 }
 
 void publish_disk_forecast(const DiskForecast& forecast) {
-  published_full_in = forecast.full_in;
+  published_seconds_below_max.store_relaxed((kForecastMax - forecast.full_in).count());
   if (forecast.full_in >= kDiskCalmFrom) clear_trouble("disk_filling");
   if (forecast.full_in >= kDiskWarningBelow) return;
   raise_trouble({.name = "disk_filling",
@@ -134,6 +135,8 @@ void publish_disk_forecast(const DiskForecast& forecast) {
                               std::chrono::floor<std::chrono::days>(forecast.full_in).count())}});
 }
 
-std::chrono::seconds read_published_disk_forecast() { return published_full_in; }
+std::chrono::seconds read_published_disk_forecast() {
+  return kForecastMax - std::chrono::seconds(published_seconds_below_max.load_relaxed());
+}
 
 }  // namespace casbook::daemon

@@ -19,6 +19,7 @@
 #include "base/file_rights.h"
 #include "base/processor.h"
 #include "base/quote.h"
+#include "base/shell_word.h"
 
 namespace casbook::arena {
 namespace {
@@ -92,6 +93,17 @@ Result<FixedHeader> read_header(const OsFile& file, const std::string& path) {
   return header;
 }
 
+// The command always names the directory, because the reader's shell may have another CASBOOK_DIR.
+Error advise_on_conversion(Error error, const std::string& path, const std::string& name) {
+  if (error.code != Code::format_older) return error;
+  error.detail +=
+      ". Restart the book's daemon with this release, which converts the book. If it has no "
+      "daemon, run: casbook upgrade --dir " +
+      base::shell_path(std::filesystem::path(path).parent_path().string()) +
+      (name.starts_with('-') ? " -- " : " ") + name;
+  return error;
+}
+
 }  // namespace
 
 Result<std::string> book_path(const std::string& directory, const std::string& name) {
@@ -115,7 +127,7 @@ Result<std::unique_ptr<Mapping>> attach(const std::string& directory, const std:
   Result<OsFile> file = open_book(*path, access);
   if (!file) return file.error();
   Result<FixedHeader> header = read_header(*file, *path);
-  if (!header) return header.error();
+  if (!header) return advise_on_conversion(header.error(), *path, name);
   const Result<uint64_t> stale = find_journal_of_stale(*file, *path);
   if (!stale) return stale.error();
   if (*stale != 0)

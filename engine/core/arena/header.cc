@@ -31,10 +31,7 @@ Error other_format(uint32_t format) {
   if (format > kFormatVersion)
     return error_with(Code::format_newer,
                       formats + ". Rebuild the program with the release of the book's daemon");
-  return error_with(Code::format_older,
-                    formats +
-                        ". Restart the book's daemon with this release, which converts the book, "
-                        "or run `casbook upgrade` if it has no daemon");
+  return error_with(Code::format_older, formats);
 }
 
 uint64_t round_up(uint64_t bytes, uint64_t granule) {

@@ -9,8 +9,8 @@
 #include "base/error.h"
 #include "base/hash.h"
 #include "base/quote.h"
+#include "base/shell_word.h"
 #include "service/history/file_payment_ids.h"
-#include "support/shell_word.h"
 
 namespace casbook::files {
 
@@ -79,7 +79,7 @@ Result<void> BatchIds::assign(PlannedRow& row, service::NamedRequest& order,
       return base::bad_argument(
           "payment_id: this row has no generated ID, or was changed. Correct it in the original "
           "file, and apply that file again with --batch " +
-          shell_word(batch));
+          base::shell_word(batch));
     order.payment = book::head_of(order.payment, *kept);
     return {};
   }

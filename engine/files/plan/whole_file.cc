@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "base/quote.h"
-#include "support/shell_word.h"
+#include "base/shell_word.h"
 
 namespace casbook::files {
 
@@ -74,7 +74,8 @@ class Totals {
     std::string names;
     for (size_t place = 0; place < plan_.ledgers.size(); ++place)
       if (plan_.in_ledger[place].rows > 0)
-        names += (names.empty() ? "" : " --expect-total ") + shell_word(name_of(place)) + "=AMOUNT";
+        names += (names.empty() ? "" : " --expect-total ") + base::shell_word(name_of(place)) +
+                 "=AMOUNT";
     return "expected a total for each ledger of the file: --expect-total " + names;
   }
   std::string amount_in(size_t place, Amount amount) const {

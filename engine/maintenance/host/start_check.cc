@@ -5,12 +5,12 @@
 #include <unistd.h>
 
 #include "base/error.h"
+#include "base/shell_word.h"
 #include "journal/directory_storage.h"
 #include "journal/lost_segments.h"
 #include "journal/lost_tail.h"
 #include "maintenance/host/journal_advice.h"
 #include "maintenance/host/witness.h"
-#include "support/shell_word.h"
 
 namespace casbook::daemon {
 
@@ -21,7 +21,7 @@ using journal::JournalState;
 using journal::Witnessed;
 
 Error describe_older_journal(const Config& config, const std::string& evidence) {
-  const std::string directory = shell_path(config.journal.directory);
+  const std::string directory = base::shell_path(config.journal.directory);
   return base::error_of(
       Code::damaged,
       "the journal is older than it has been, and would pay acknowledged IDs again: " + evidence +
@@ -110,7 +110,7 @@ Result<bool> compare_with_witness(const Config& config, const Witness& witness) 
       storage.describe() +
           " is not the journal that this host has served last, and may lack its payments. Check "
           "journal.directory. To serve this one all the same, run `truncate --size 0 " +
-          shell_path(path) + "`");
+          base::shell_path(path) + "`");
 }
 
 }  // namespace

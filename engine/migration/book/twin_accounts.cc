@@ -8,17 +8,12 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/quote.h"
+#include "base/shell_word.h"
 #include "book/accounts/accounts.h"
 
 namespace casbook::migration {
 
 namespace {
-
-std::string quote_for_shell(std::string_view text) {
-  std::string quoted = "'";
-  for (const char letter : text) quoted += letter == '\'' ? "'\\''" : std::string(1, letter);
-  return quoted + "'";
-}
 
 bool are_twins(const ExternalId& one, const ExternalId& other) {
   return one.has_digest() == other.has_digest() && one == other;
@@ -92,7 +87,7 @@ Result<void> expect_no_twins(const commit::Store& former) {
     if (is_new || !are_twins(id, accounts.id_at(first->second))) continue;
     pairs += (pairs.empty() ? "" : ", ") + base::quoted(accounts.id_at(first->second).text()) +
              " and " + base::quoted(id.text());
-    options += " --rename " + quote_for_shell(id.text() + "=NEW");
+    options += " --rename " + base::shell_word(id.text() + "=NEW");
   }
   if (pairs.empty()) return {};
   return base::error_of(Code::account_exists,

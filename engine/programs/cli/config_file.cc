@@ -4,8 +4,8 @@
 
 #include "arena/arena.h"
 #include "base/error.h"
+#include "base/shell_word.h"
 #include "maintenance/host/config.h"
-#include "support/shell_word.h"
 
 namespace casbook::cli {
 
@@ -45,7 +45,7 @@ Result<std::string> find_config_file(const std::string& word) {
                .detail = "neither " + word + ".toml nor " + kServiceFiles + word +
                          ".toml exists. Pass the path of the configuration file, or create one "
                          "with `casbook init " +
-                         shell_word(word) + "`"};
+                         base::shell_word(word) + "`"};
 }
 
 Result<std::string> find_book_directory(const std::string& name, const std::string& usual) {

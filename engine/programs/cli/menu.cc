@@ -9,7 +9,6 @@
 #include "cli/mistyped.h"
 #include "shared/output.h"
 #include "shared/progress_ticker.h"
-#include "support/shell_word.h"
 
 namespace casbook::cli {
 

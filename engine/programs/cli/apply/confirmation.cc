@@ -3,9 +3,9 @@
 #include <format>
 
 #include "base/error.h"
+#include "base/shell_word.h"
 #include "cli/gateway_urls.h"
 #include "shared/output.h"
-#include "support/shell_word.h"
 
 namespace casbook::cli {
 
@@ -25,7 +25,7 @@ std::string propose_command(const Common& common, const files::MoreOptions& more
     return is_url(word) && at != word.npos && word.find(':', word.find(':') + 1) < at;
   };
   for (const std::string& word : words)
-    line += " " + shell_word(has_password(word) ? hide_credentials(word) : word);
+    line += " " + base::shell_word(has_password(word) ? hide_credentials(word) : word);
   return line;
 }
 

@@ -2,6 +2,7 @@
 #include <filesystem>
 #include <fstream>
 #include "base/error.h"
+#include "base/shell_word.h"
 #include "cli/answers.h"
 #include "cli/apply/apply_options.h"
 #include "cli/apply/file_turn.h"
@@ -15,7 +16,6 @@
 #include "files/reports/status_report.h"
 #include "files/runs/order_states.h"
 #include "service/history/file_payment_ids.h"
-#include "support/shell_word.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
@@ -111,7 +111,7 @@ Result<files::RecordedFile> read_named_file(const FileArguments& arguments,
   for (const auto& [key, file] : found)
     choices += std::string(choices.empty() ? "" : ", or ") + "--kind " +
                kFileKindNames[static_cast<size_t>(file.kind)] +
-               (file.senders.empty() ? "" : " --sender " + shell_word(file.senders[0]));
+               (file.senders.empty() ? "" : " --sender " + base::shell_word(file.senders[0]));
   if (found.size() > 1)
     return base::bad_argument("NAME: several files are called " + base::quoted(name) +
                               ". Choose one with " + choices);

@@ -1,6 +1,7 @@
 // cluster grow, recover: found a cluster from this host's book.
 #include <filesystem>
 
+#include "base/shell_word.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/commands/cluster_commands.h"
@@ -8,7 +9,6 @@
 #include "daemon/cluster/cluster_growth.h"
 #include "daemon/cluster/majority_loss.h"
 #include "raft/libraft.h"
-#include "support/shell_word.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
@@ -66,8 +66,8 @@ struct BootstrapArguments {
 
 std::string advise_daemon_start(const std::string& file) {
   return "start the daemon (systemctl start casbook@" +
-         shell_word(std::filesystem::path(file).stem().string()) + ", or casbook serve " +
-         shell_path(file) + ")";
+         base::shell_word(std::filesystem::path(file).stem().string()) + ", or casbook serve " +
+         base::shell_path(file) + ")";
 }
 
 ExitCode grow_book(const BootstrapArguments& arguments, const Common& common) {
@@ -99,7 +99,7 @@ std::string next_step(const daemon::RecoverySurvey& survey, const BootstrapArgum
   return "no reachable node has a more complete log than this one. If another host still has its "
          "disk, start its daemon and repeat this command. Otherwise stop this host's daemon and "
          "run: casbook cluster recover " +
-         shell_path(arguments.file) + " --yes";
+         base::shell_path(arguments.file) + " --yes";
 }
 
 ExitCode recover_book(const BootstrapArguments& arguments, const Common& common) {

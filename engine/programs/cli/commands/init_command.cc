@@ -2,6 +2,7 @@
 #include <filesystem>
 
 #include "base/error.h"
+#include "base/shell_word.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/config_file.h"
@@ -10,7 +11,6 @@
 #include "maintenance/host/formatting.h"
 #include "maintenance/host/journal_place.h"
 #include "maintenance/host/memory_defaults.h"
-#include "support/shell_word.h"
 
 namespace casbook::cli {
 
@@ -139,7 +139,7 @@ Result<void> expect_no_book(const std::string& book) {
                             file +
                                 " exists, and a new cluster would begin another, empty book. To "
                                 "keep a single host's book, add --grow " +
-                                shell_path(file) + ". Otherwise choose another name");
+                                base::shell_path(file) + ". Otherwise choose another name");
   return {};
 }
 

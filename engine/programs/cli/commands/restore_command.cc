@@ -4,6 +4,7 @@
 #include "backup/restore_source.h"
 #include "base/clock.h"
 #include "base/error.h"
+#include "base/shell_word.h"
 #include "cli/answers.h"
 #include "cli/book_options.h"
 #include "cli/checkpoint_json.h"
@@ -14,7 +15,6 @@
 #include "maintenance/rebuild/divergence.h"
 #include "maintenance/rebuild/restore.h"
 #include "maintenance/rebuild/restore_notes.h"
-#include "support/shell_word.h"
 #include "support/time_text.h"
 #include "support/words.h"
 
@@ -171,12 +171,13 @@ Result<void> adapt_to_host(const daemon::Config& config, RestoreArguments& argum
 
 std::string write_dropping_command(const RestoreArguments& arguments, Position after) {
   const daemon::RestoreOptions& options = arguments.options;
-  std::string line = "casbook restore " + shell_path(arguments.backup) + " --replace " +
-                     shell_path(arguments.config);
-  for (const std::string& journal : arguments.journals) line += " --journal " + shell_path(journal);
-  if (!options.book.empty()) line += " --book " + shell_word(options.book);
-  if (!arguments.may_build_on_disk) line += " --shm " + shell_path(options.shm_directory);
-  if (arguments.until) line += " --until " + shell_word(*arguments.until);
+  std::string line = "casbook restore " + base::shell_path(arguments.backup) + " --replace " +
+                     base::shell_path(arguments.config);
+  for (const std::string& journal : arguments.journals)
+    line += " --journal " + base::shell_path(journal);
+  if (!options.book.empty()) line += " --book " + base::shell_word(options.book);
+  if (!arguments.may_build_on_disk) line += " --shm " + base::shell_path(options.shm_directory);
+  if (arguments.until) line += " --until " + base::shell_word(*arguments.until);
   if (arguments.is_before_divergence) line += " --before-divergence";
   if (arguments.accepts_gaps) line += " --accept-gaps";
   if (arguments.after_term) line += " --after-term " + std::to_string(*arguments.after_term);
@@ -267,7 +268,7 @@ Result<Json> restore_in_place(RestoreArguments arguments) {
       std::string(config->cluster.is_set() ? "restore the same backup on the other hosts, and then "
                                            : "") +
       "run `systemctl start casbook@" + config->book + "` or `casbook serve " +
-      shell_path(arguments.config) + " --background`";
+      base::shell_path(arguments.config) + " --background`";
   return said;
 }
 

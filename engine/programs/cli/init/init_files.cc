@@ -7,10 +7,10 @@
 
 #include "base/error.h"
 #include "base/quote.h"
+#include "base/shell_word.h"
 #include "gateway/protocol/passwords.h"
 #include "shared/output.h"
 #include "support/listen_address.h"
-#include "support/shell_word.h"
 
 namespace casbook::cli {
 
@@ -76,7 +76,7 @@ std::filesystem::path absolute_path(const std::string& path) {
 
 std::string short_shell_path(const std::string& path) {
   const std::string here = absolute_path("");
-  return shell_path(here != "/" && path.starts_with(here) ? path.substr(here.size()) : path);
+  return base::shell_path(here != "/" && path.starts_with(here) ? path.substr(here.size()) : path);
 }
 
 uint16_t choose_port(uint16_t usual, const std::filesystem::path& folder) {

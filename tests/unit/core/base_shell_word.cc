@@ -1,8 +1,8 @@
-#include "support/shell_word.h"
+#include "base/shell_word.h"
 
 #include <gtest/gtest.h>
 
-namespace casbook {
+namespace casbook::base {
 namespace {
 
 TEST(ShellWord, LeavesPlainTextAsItIs) {
@@ -30,4 +30,4 @@ TEST(ShellWord, KeepsAPathFromLookingLikeAnOption) {
 }
 
 }  // namespace
-}  // namespace casbook
+}  // namespace casbook::base

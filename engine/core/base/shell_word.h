@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-namespace casbook {
+namespace casbook::base {
 
 // Returns a word that a shell reads as exactly `text`, in quotes only if it needs them.
 std::string shell_word(std::string_view text);
@@ -12,4 +12,4 @@ std::string shell_word(std::string_view text);
 // Returns such a word for a path, which a program cannot take for an option either.
 std::string shell_path(std::string_view path);
 
-}  // namespace casbook
+}  // namespace casbook::base

@@ -1,8 +1,8 @@
-#include "support/shell_word.h"
+#include "base/shell_word.h"
 
 #include "base/visible_text.h"
 
-namespace casbook {
+namespace casbook::base {
 namespace {
 
 // Messages escape invisible characters in a form that a shell would not turn back.
@@ -26,7 +26,7 @@ std::string shell_word(std::string_view text) {
       "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-:@+,";
   if (!text.empty() && text.find_first_not_of(kPlain) == std::string_view::npos)
     return std::string(text);
-  if (base::visible(text) != text) return spell_out_bytes(text);
+  if (visible(text) != text) return spell_out_bytes(text);
   std::string quoted = "'";
   for (const char letter : text) quoted += letter == '\'' ? "'\\''" : std::string(1, letter);
   return quoted + "'";
@@ -36,4 +36,4 @@ std::string shell_path(std::string_view path) {
   return shell_word((path.starts_with('-') ? "./" : "") + std::string(path));
 }
 
-}  // namespace casbook
+}  // namespace casbook::base

@@ -52,7 +52,7 @@ static void wrong_requests_pay_nothing(void) {
   CASBOOK_CHECK(is_unread(call(request), "ttl_ms:"));
   request->transfer_count = 2;
   CASBOOK_CHECK(is_unread(call(request), "transfer_count:"));
-  request->size = 160;  // less than in release 0.4
+  request->size = sizeof *request - 8;
   CASBOOK_CHECK(is_unread(call(request), "request:") && is_unread(call(NULL), "request:"));
   CASBOOK_CHECK(is_unread(CASBOOK_CALL(0), "type:") && is_unread(CASBOOK_CALL(99), "type:"));
   for (uint32_t type = CASBOOK_TRANSFER; type <= CASBOOK_RELEASE_LEASE; ++type)

@@ -112,7 +112,7 @@ static void a_lease_guards_until_it_is_released(void) {
   casbook_outcome_free(&held);
 }
 
-static void an_owner_reenters_unless_its_request_is_of_release_04(void) {
+static void only_the_owner_reenters(void) {
   casbook_client_request* const claim =
       CASBOOK_REQUEST(CASBOOK_ACQUIRE_LEASE, .name = "owned", .owner = "me", .value = "run 17");
   casbook_outcome held = {.size = sizeof held};
@@ -120,7 +120,7 @@ static void an_owner_reenters_unless_its_request_is_of_release_04(void) {
   CASBOOK_CHECK(!call(claim) && last.fence->token == held.fence->token);
   claim->value = "A value has at most 64 bytes, and this one has a few more than that.";
   CASBOOK_CHECK(call(claim) == CASBOOK_BAD_ARGUMENT);
-  claim->size = 168;
+  claim->owner = claim->value = NULL;
   CASBOOK_CHECK(call(claim) == CASBOOK_LEASE_HELD);
   CASBOOK_CHECK(CASBOOK_CALL(CASBOOK_READ_ACCOUNT, .account = "bank", .owner = "me"));
   casbook_outcome_free(&held);
@@ -198,7 +198,7 @@ int main(int argc, char** argv) {
   settings_are_read();
   a_hold_has_its_ttl();
   a_lease_guards_until_it_is_released();
-  an_owner_reenters_unless_its_request_is_of_release_04();
+  only_the_owner_reenters();
   a_holder_waits_for_the_loss_of_its_lease();
   freeing_an_outcome_releases_its_lease();
   another_thread_stops_a_call();

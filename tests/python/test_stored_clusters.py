@@ -7,8 +7,8 @@ from stored_samples import (StoredHost, expect_reads, expect_replays, launch_wit
 
 
 class StoredCluster:
-    def install(self, has_memory):
-        self.answers = unpack(self, f"cluster-{self.release}")
+    def install(self, sample, has_memory):
+        self.answers = unpack(self, sample)
         self.group = Group(Host(self, node) for node in (1, 2, 3))
         for host in self.group:
             take_stored_address(host, host.node)
@@ -33,10 +33,12 @@ class StoredCluster:
             host.daemon.stop()
             host.run(f"journal verify {host.journal}")
 
+
+class EachRelease(StoredCluster):
     def test_two_journals_are_converted_and_the_host_that_lagged_follows_later(self):
         if self.ran_in_namespaces():
             return
-        self.install(has_memory=False)
+        self.install(f"cluster-{self.release}", has_memory=False)
         late = self.group[self.answers["lagging"] - 1]
         self.expect_as_stored(Group(host.start() for host in self.group if host is not late), self.answers["payments"])
         late.start()
@@ -47,7 +49,7 @@ class StoredCluster:
     def test_the_journals_and_arenas_survive_a_crash_of_all_hosts_at_every_step(self):
         if self.ran_in_namespaces():
             return
-        self.install(has_memory=True)
+        self.install(f"cluster-{self.release}", has_memory=True)
         for point in "convert_after_runs", "checkpoint_before_rename", "resize_after_checkpoint":
             for host in self.group:
                 launch_with_fault(host, point)
@@ -63,24 +65,58 @@ class StoredCluster:
         self.expect_to_go_on()
 
 
-class Release01(StoredCluster, Scene):
+class Release01(EachRelease, Scene):
     release = "0.1"
 
 
-class Release02(StoredCluster, Scene):
+class Release02(EachRelease, Scene):
     release = "0.2"
 
 
-class Release03(StoredCluster, Scene):
+class Release03(EachRelease, Scene):
     release = "0.3"
 
 
-class Release04(StoredCluster, Scene):
+class Release04(EachRelease, Scene):
     release = "0.4"
 
 
-class Release05(StoredCluster, Scene):
+class Release05(EachRelease, Scene):
     release = "0.5"
+
+
+class UnevenHistories(StoredCluster, Scene):
+    """Only host 1 has the records of the IDs that the book has evicted."""
+
+    def setUp(self):
+        super().setUp()
+        self.install("uneven-0.5", has_memory=False)
+
+    def test_the_other_hosts_wait_for_it_and_recall_the_ids_too(self):
+        if self.ran_in_namespaces():
+            return
+        archivist, *others = self.group
+        others = Group(host.start() for host in others)
+        until(lambda: any(host.daemon.count("resize_ordered") for host in others))
+        archivist.start()
+        self.expect_as_stored(self.group, self.answers["payments"])
+        archivist.daemon.end()
+        self.expect_as_stored(others, self.answers["payments"])
+
+    def test_each_use_of_an_id_that_was_paid_twice_is_shown_and_refunded_by_its_position(self):
+        if self.ran_in_namespaces():
+            return
+        self.expect_as_stored(Group(host.start() for host in self.group), self.answers["payments"])
+        leader = self.group.leader()
+        first, second = (each["answer"]["position"] for each in (self.answers["first_use"], self.answers["payments"][-1]))
+        leader.run("refund till twice --id r2")
+        self.assertEqual(leader.ask(f"refund till twice --id r2 --position {first}", 4)[0]["outcome"], "payment_conflict")
+        leader.run(f"refund till twice --position {first} --amount 1 --id r1")
+        for position, refunded in (first, "1.00"), (second, "1.25"):
+            self.assertEqual(leader.ask(f"payment show till twice --position {position}")[0]["postings"][1]["refunded"],
+                             refunded)
+        excess, = leader.ask(f"refund till twice --position {first} --amount 0.26 --id r3", 1)
+        self.assertEqual(excess["outcome"], "refund_exceeded")
 
 
 class Mistakes(Scene):

@@ -356,7 +356,7 @@ class Model:
             voids = [entry for entry in self.log if (entry.request.kind, entry.outcome) == ("hold_void", EXECUTED)
                      and (entry.request.related or entry.request.id) == request.id]
             return Answer(EXECUTED, True), voids[-1:]
-        code = self._first_use(Request("hold", request.id)).request.code
+        code = self.find(request.id).request.code
         entry = Entry(replace(request, code=code), EXECUTED, (Posting(hold.account, hold.held),), {}, len(self.log),
                       len(self.log), held_change=-hold.held)
         self.holds[request.id] = replace(hold, state="voided")

@@ -11,6 +11,7 @@ import tomllib
 from scene import Group, Host, Scene, main, need, open_accounts, payment, run, until
 
 from harness.addresses import DAEMON_PORT, GATEWAY_PORT
+from harness.gateway_access import write_secret
 from harness.wire import Wire
 
 
@@ -91,6 +92,13 @@ class Addresses(Scene):
         host.config.write_text(host.config.read_text().split("[cluster]")[0] + f"[cluster]\nnodes = [{nodes}]\n")
         host.configure("\n".join(f"{name} = {json.dumps(value)}" for name, value in keys.items()))
 
+    def start_gateway_at(self, host: Host, address: str) -> None:
+        """A follower redirects its clients only if the leader's gateway answers."""
+        hashed = host.run("gateway --hash-password", input="a password for this test").stdout.strip()
+        users = write_secret(host.folder / "users", f"default {hashed} read\n")
+        gateway = host.spawn(f"gateway {host.config} --listen {address}:{GATEWAY_PORT} --users {users} --trust-network true")
+        gateway.await_words("event=gateway_ready")
+
     def start_named_group(self) -> Group:
         """Starts three hosts that have the names pay-1 to pay-3, and that bind their own addresses."""
         group = Group(Host(self, node) for node in (1, 2, 3))
@@ -140,8 +148,12 @@ class Addresses(Scene):
                                       asked.gateway_endpoint)
         wire = Wire(gateway.address)
         self.addCleanup(wire.close)
+        for host, address in zip(group, ("127.0.0.1", "127.0.0.2", "[fd00::3]")):
+            if host is not asked:
+                self.start_gateway_at(host, address)
 
         def is_redirected_to_leader() -> bool:
+            wire("CLUSTER SLOTS")  # Other clients are served by forwarding.
             if group.leader() is asked:
                 asked.run("cluster transfer till", None)
             return str(wire("GET job")).endswith(f" {names[group.leader().node]}:{GATEWAY_PORT}")
@@ -236,6 +248,8 @@ class Addresses(Scene):
         await_slots("fd00::2", "fd00::3", "pay-4")
         group.run("cluster remove till 3")
         await_slots("fd00::2", "pay-4")
+
+        self.start_gateway_at(group[1], "[fd00::2]")
 
         def is_redirected_to_second() -> bool:
             group.leader().run("cluster transfer till 2", None)

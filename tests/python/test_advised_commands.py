@@ -60,7 +60,7 @@ class Directories(Pasting):
     def test_the_directory_of_a_book_to_convert(self):
         unpack(self, "0.2")
         (self.folder / "unserved.arena").rename(self.books / "casbook.till")
-        self.paste(re.search("run: (.*)", self.paste("casbook status till --dir 'my books'").stderr)[1])
+        self.paste(re.search("run: (.*)", self.paste("casbook status till --dir 'my books'", 3).stderr)[1])
         self.assertEqual(self.paste("casbook status till --dir 'my books'").stderr, "")
 
     def test_the_configuration_of_a_cluster_to_recover(self):

@@ -9,6 +9,8 @@
 #include <gmock/gmock.h>
 #include <sys/resource.h>
 
+#include "api/book_impl.h"
+#include "api/history_client.h"
 #include "base/clock.h"
 #include "daemon/runtime/control_socket.h"
 #include "maintenance/host/troubles.h"
@@ -233,9 +235,12 @@ TEST_F(ForbiddenCalls, ForbiddenCloneFailsTheStart) {
 TEST_F(HostLimits, TooFewOrTooSmallFilesAreRefusedAtTheStart) {
   EXPECT_THAT(start([] { set_limit(0, RLIMIT_NOFILE, 48); }).wait().err,
               HasSubstr("needs 64 open files, but the limit is 48. Raise ulimit -n"));
-  EXPECT_THAT(start([] { set_limit(0, RLIMIT_FSIZE, 1 << 20); }).wait().err,
-              HasSubstr("4194304 bytes, but the file size limit is 1048576. Raise ulimit -f"));
+  const std::string refusal = start([] { set_limit(0, RLIMIT_FSIZE, 1 << 20); }).wait().err;
+  ASSERT_THAT(refusal, HasSubstr("bytes, but the file size limit is 1048576. Raise ulimit -f"));
   EXPECT_FALSE(fs::exists(place().journal + "/state"));
+  const rlim_t needed = std::stoul(refusal.substr(refusal.find("files of ") + 9));
+  start([=] { set_limit(0, RLIMIT_FSIZE, needed); });
+  EXPECT_TRUE(is_paid_through() && attach().request_checkpoint(30s));
 }
 
 TEST_F(HostLimits, DaemonWaitsOutDescriptorExhaustion) {
@@ -369,6 +374,15 @@ TEST_F(HostLimits, TooLittleAddressSpaceIsRefusedWithTheRequiredSize) {
     served_.lose_arena();
     start_with(needed);
     ASSERT_TRUE(is_paid_through() && attach().request_checkpoint(30s)) << how;
+    // The history keeps its mapping. The metrics, the scrub and a resize must still find room.
+    const auto listed =
+        api::ask_history(*BookAccess::core_of(attach()), {.kind = api::HistoryKind::listed}, 30s);
+    EXPECT_NE(code_of(listed), Code::no_memory) << how;
+    EXPECT_TRUE(await([&] {
+      uint64_t pages = 0;
+      std::ifstream("/proc/" + std::to_string(daemon_->pid()) + "/statm") >> pages;
+      return pages * getpagesize() + 3 * fs::file_size(place().arena_file()) <= needed << 20;
+    })) << how;
     EXPECT_EQ(daemon_->stop().exit_code, 0) << how;
     place().limits = {"--payments", "10000000"};  // the book keeps its own
   }

@@ -53,18 +53,13 @@ Result<void> check_cold_directory(const JournalConfig& config) {
   return base::bad_argument("journal.cold_directory: expected a path outside " + config.directory);
 }
 
-Result<void> check_file_limits(const JournalConfig& config) {
+Result<void> check_descriptor_limit() {
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < kDescriptorsMin)
     return base::error_of(Code::io_error, "the daemon needs " + std::to_string(kDescriptorsMin) +
                                               " open files, but the limit is " +
                                               std::to_string(limit.rlim_cur) +
                                               ". Raise ulimit -n (LimitNOFILE=)");
-  if (getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur < config.segment_bytes)
-    return base::error_of(
-        Code::io_error, "journal.segment is " + std::to_string(config.segment_bytes) +
-                            " bytes, but the file size limit is " + std::to_string(limit.rlim_cur) +
-                            ". Raise ulimit -f (LimitFSIZE=), or lower journal.segment");
   return {};
 }
 
@@ -73,7 +68,7 @@ Result<std::unique_ptr<journal::DirectoryStorage>> open_journal_directory(
   if (!config.in_memory)
     if (auto checked = expect_disk(config.directory); !checked) return checked.error();
   if (auto checked = check_cold_directory(config); !checked) return checked.error();
-  if (auto checked = check_file_limits(config); !checked) return checked.error();
+  if (auto checked = check_descriptor_limit(); !checked) return checked.error();
   auto storage = journal::DirectoryStorage::open(
       config.directory, {.direct = config.direct, .limits = daemon_limits()});
   if (storage) warn_of_remote_disk((*storage)->describe());

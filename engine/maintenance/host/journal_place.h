@@ -20,8 +20,8 @@ Result<void> expect_disk(const std::string& directory);
 // passes, because a disk that is not mounted must not stop payments. Errors: bad_argument.
 Result<void> check_cold_directory(const JournalConfig& config);
 
-// Fails with io_error if `ulimit -n` or `ulimit -f` is too low for the journal.
-Result<void> check_file_limits(const JournalConfig& config);
+// Fails with io_error if `ulimit -n` is too low for a daemon.
+Result<void> check_descriptor_limit();
 
 // Runs these checks and opens the directory. Resource limits that it meets later become troubles.
 Result<std::unique_ptr<journal::DirectoryStorage>> open_journal_directory(

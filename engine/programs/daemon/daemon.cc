@@ -80,6 +80,7 @@ Result<void> serve(const Config& at_start) {
   if (auto opened = open_event_log(config.log_level); !opened) return opened;
   if (auto tried = try_rights(config); !tried) return tried;
   if (auto checked = check_address_space(config); !checked) return checked;
+  if (auto checked = check_file_size(config); !checked) return checked;
   if (auto present = expect_journal_or_format(config); !present) return present;
   const auto storage = open_journal_directory(config.journal);
   if (!storage) return storage.error();

@@ -77,30 +77,40 @@ Result<void> check_memory(const Config& config) {
                             " MiB. Free some memory, or lower arena.accounts and arena.payments");
 }
 
-// Returns the size of the book's file. A book that exists keeps its limits, whatever is configured.
-uint64_t find_book_bytes(const Config& config) {
-  if (const auto storage = journal::DirectoryStorage::observe(config.journal.directory)) {
-    if (const auto names = journal::list_checkpoints(**storage); names && !names->empty())
-      if (const auto header = journal::read_checkpoint_header(**storage, names->front()))
-        return header->shape.header.file_bytes;
-    if (const auto segments = journal::list_segments(**storage, 0); segments && !segments->empty())
-      return segments->back().header.shape.header.file_bytes;
-  }
-  const auto path = arena::book_path(config.create.directory, config.book);
-  if (struct stat status{}; path && stat(path->c_str(), &status) == 0)
-    return static_cast<uint64_t>(status.st_size);
-  const auto book = plan_book(config);
-  const auto header = book ? arena::lay_out(*book, arena::kPageBytes) : book.error();
-  return header ? header->file_bytes : 0;
+std::optional<arena::FixedHeader> find_stored_layout(const Config& config) {
+  const auto storage = journal::DirectoryStorage::observe(config.journal.directory);
+  if (!storage) return std::nullopt;
+  if (const auto names = journal::list_checkpoints(**storage); names && !names->empty())
+    if (const auto header = journal::read_checkpoint_header(**storage, names->front()))
+      return header->shape.header;
+  if (const auto segments = journal::list_segments(**storage, 0); segments && !segments->empty())
+    return segments->back().header.shape.header;
+  return std::nullopt;
 }
 
-// A daemon's peak use of address space. The metrics map the book a second time, and a node builds
-// its next file beside the old one. The heap holds the journal's and recovery's buffers, and on a
-// node also the tail of the log and received data.
+// Returns the size of the book's file. A book that exists keeps its limits, whatever is configured.
+// If its tables have no room to grow, its next file adds about the size of a new book.
+uint64_t find_book_bytes(const Config& config) {
+  const auto book = plan_book(config);
+  const auto planned = book ? arena::lay_out(*book, arena::kPageBytes) : book.error();
+  const uint64_t planned_bytes = planned ? planned->file_bytes : 0;
+  if (const auto stored = find_stored_layout(config))
+    return stored->file_bytes + (stored->geometry.grows_in_place ? 0 : planned_bytes);
+  const auto path = arena::book_path(config.create.directory, config.book);
+  if (struct stat status{}; path && stat(path->c_str(), &status) == 0)
+    return std::max(static_cast<uint64_t>(status.st_size), planned_bytes);
+  return planned_bytes;
+}
+
+// The served book, its next file, and one mapping each for the metrics, the history and the scrub.
+constexpr uint64_t kBookMappingsMax = 5;
+
+// A daemon's other use of address space. The heap holds the journal's and recovery's buffers, and
+// on a node also the tail of the log and received data.
 struct AddressUse {
-  uint64_t books, threads, heap_bytes;
+  uint64_t threads, heap_bytes;
 };
-constexpr AddressUse kAddressUseOfStandalone{2, 8, 96 << 20}, kAddressUseOfNode{3, 16, 384 << 20};
+constexpr AddressUse kAddressUseOfStandalone{8, 96 << 20}, kAddressUseOfNode{16, 384 << 20};
 constexpr unsigned kRecoveryThreadsMax = 16;
 constexpr uint64_t kThreadHeapBytes = 4 << 20;  // reserved by the allocator per thread
 
@@ -116,7 +126,7 @@ uint64_t estimate_address_bytes(const Config& config) {
   const uint64_t threads =
       use.threads + std::min(std::thread::hardware_concurrency(), kRecoveryThreadsMax);
   return program_pages * static_cast<uint64_t>(getpagesize()) +
-         use.books * find_book_bytes(config) + threads * (stack_bytes + kThreadHeapBytes) +
+         kBookMappingsMax * find_book_bytes(config) + threads * (stack_bytes + kThreadHeapBytes) +
          use.heap_bytes;
 }
 
@@ -136,6 +146,18 @@ Result<void> check_address_space(const Config& config) {
           "(MemoryMax=)");
 }
 
+Result<void> check_file_size(const Config& config) {
+  rlimit limit{};
+  if (getrlimit(RLIMIT_FSIZE, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY) return {};
+  const uint64_t bytes = std::max<uint64_t>(find_book_bytes(config), config.journal.segment_bytes);
+  if (limit.rlim_cur >= bytes) return {};
+  return base::error_of(Code::io_error,
+                        "the daemon for this book needs files of " + std::to_string(bytes) +
+                            " bytes, but the file size limit is " + std::to_string(limit.rlim_cur) +
+                            ". Raise ulimit -f (LimitFSIZE=). The book's file is sparse, and uses "
+                            "far less memory than its size");
+}
+
 std::vector<Error> check_host(const Config& config) {
   std::vector<Error> problems;
   const auto note = [&](const auto& result) {
@@ -143,7 +165,8 @@ std::vector<Error> check_host(const Config& config) {
   };
   note(try_rights(config));
   if (problems.empty()) note(check_memory(config));
-  note(check_file_limits(config.journal));
+  note(check_descriptor_limit());
+  note(check_file_size(config));
   note(check_address_space(config));
   const bool is_served = LockFile::find_holder(config.journal.directory).has_value();
   auto journal = check_journal(config);

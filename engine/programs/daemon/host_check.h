@@ -14,4 +14,7 @@ std::vector<Error> check_host(const Config& config);
 // failed allocation would then terminate it. The error has the needed size and the limit.
 Result<void> check_address_space(const Config& config);
 
+// Fails with io_error if the limit on file size (ulimit -f) is below the book's file or a segment.
+Result<void> check_file_size(const Config& config);
+
 }  // namespace casbook::daemon

@@ -88,7 +88,8 @@ class Command(Scene):
     """The command runs in the folder of the configuration, where it finds that file by the book's name."""
 
     def test_it_converts_a_stopped_host_with_or_without_its_arena(self):
-        for former_format, *row in (7, "killed", "journal-killed", "casbook.killed"), (10, "evicted-0.5", "journal"):
+        """Without an arena it reports the format of the checkpoint, which is the oldest that can hold the book."""
+        for former_format, *row in (7, "killed", "journal-killed", "casbook.killed"), (8, "evicted-0.5", "journal"):
             with own_scene(self, *row):
                 host = StoredHost(self, *row)
                 self.assertIn(f'"former_format":{former_format}',
@@ -97,7 +98,7 @@ class Command(Scene):
                 self.assertEqual(host.start().expect_whole().daemon.count("book_upgraded"), 0)
 
     def test_it_takes_the_path_of_a_configuration(self):
-        host = StoredHost(self, "0.5", "killed")
+        host = StoredHost(self, "0.5", "killed", "killed.shm")
         self.assertEqual(host.ask(f"upgrade {host.config}")[0]["former_format"], 10)
 
     def test_it_can_be_repeated_after_a_crash(self):

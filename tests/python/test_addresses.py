@@ -8,7 +8,8 @@ import socket
 import threading
 import tomllib
 
-from scene import Group, Host, Scene, main, need, open_accounts, payment, run, until
+from named_hosts import NamedHosts
+from scene import Group, Host, main, need, open_accounts, payment, run, until
 
 from harness.addresses import DAEMON_PORT, GATEWAY_PORT
 from harness.gateway_access import write_secret
@@ -62,20 +63,7 @@ def await_payment(group: Group, id: str) -> None:
         until(lambda: host.run(f"payment show till {id}", None).returncode == 0, host.daemon.said)
 
 
-class Addresses(Scene):
-    def replace_in_etc(self, name: str, text: str) -> None:
-        (self.folder / name).write_text(text)
-        run(need("mount"), "--bind", self.folder / name, f"/etc/{name}")
-
-    def use_names(self, sources: str = "files") -> None:
-        """Gives this namespace an empty /etc/hosts, and a name server that does not answer."""
-        self.replace_in_etc("hosts", "")
-        self.replace_in_etc("nsswitch.conf", f"hosts: {sources}\n")
-        self.replace_in_etc("resolv.conf", "nameserver 127.0.0.1\n")
-
-    def set_names(self, addresses: dict[str, str]) -> None:
-        (self.folder / "hosts").write_text("".join(f"{ip} {name}\n" for name, ip in addresses.items()))
-
+class Addresses(NamedHosts):
     def add_ipv6_addresses(self, *addresses: str) -> None:
         for address in addresses:
             if run(need("ip", "/sbin/ip"), "address", "add", address, "dev", "lo", "nodad", code=None).returncode:

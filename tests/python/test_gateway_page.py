@@ -2,10 +2,10 @@
 import re
 
 from manual import read_blocks, read_rows
+from named_hosts import NamedHosts
 from reference import expect_generated
 from scene import BUILD, ROOT, Group, Host, Scene, main, run, until, write_secret
 
-from harness.addresses import GATEWAY_PORT
 from harness.wire import Refusal, Wire
 
 GUIDE = "engine/docs/gateway.md"
@@ -116,8 +116,10 @@ class Tables(Scene):
         self.assertGreater(compared, 10)
 
 
-class Redirects(Scene):
+class Redirects(NamedHosts):
     def test_a_follower_names_the_leader_as_peers_does(self):
+        if self.ran_in_namespaces():
+            return
         (example,) = [block.text for block in read_blocks(GUIDE) if block.language == "toml"]
         users = self.folder / "users"
         password = run(BUILD / "casbook", "gateway", "--hash-password", input="secret").stdout.strip()
@@ -125,13 +127,16 @@ class Redirects(Scene):
         example = example.replace("127.0.0.1:7379", "127.0.0.1:0").replace("/etc/casbook/shop.users", str(users))
         cluster = Group(Host(self, node) for node in (1, 2, 3))
         cluster.configure()
+        # A follower redirects its clients only if the leader's gateway answers under its name.
+        self.use_names()
+        self.set_names({f"pay-{host.node}.example": host.address for host in cluster})
         for host in cluster:
-            host.configure(example.replace("10.0.0.1:7379", host.gateway_endpoint))
+            host.configure(example.replace("10.0.0.1", host.address))
             host.start()
         wires = {}
         for host in cluster:
             host.start_gateway()
-            wires[host] = Wire((host.address, GATEWAY_PORT))
+            wires[host] = Wire((host.address, 7379))
             self.addCleanup(wires[host].close)
             self.assertEqual(wires[host]("AUTH secret"), "OK")
 

@@ -10,6 +10,7 @@
 
 #include "arena/header.h"
 #include "arena/mapping_access.h"
+#include "commit/region_room.h"
 #include "log/follower.h"
 
 namespace casbook::test {
@@ -18,6 +19,7 @@ namespace {
 
 using arena::Region;
 
+// Describes only the parts that the tests write to, which format() has to clear.
 arena::CreateRequest request_of(const ArenaShape& shape) {
   arena::CreateRequest request;
   request.name = "test";
@@ -83,7 +85,9 @@ constexpr uint64_t field_of_payment(uint64_t in_block) {
 }  // namespace
 
 MemoryArena::MemoryArena(const ArenaShape& shape) : shape_(shape) {
-  const auto header = arena::lay_out(request_of(shape), arena::kPageBytes);
+  arena::CreateRequest request = request_of(shape);
+  commit::add_region_room(request);
+  const auto header = arena::lay_out(request, arena::kPageBytes);
   if (!header) give_up("lay_out");
   arena::OsFile file(memfd_create("casbook.test", MFD_CLOEXEC));
   if (ftruncate(file.fd(), static_cast<off_t>(header->file_bytes)) != 0) give_up("ftruncate");

@@ -162,6 +162,7 @@ void pay_struck(const Stage& stage, uint64_t number, const Strike& strike) {
   Book book = stage.book.attach();
   Result<Session> session = book.open_session(Level::memory);
   require(static_cast<bool>(session), "no session");
+  avoid_short_path();
   arm(strike);
   (void)!session->pay(pick(stage, number));
   disarm();

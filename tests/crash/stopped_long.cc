@@ -123,6 +123,7 @@ TEST(StoppedForSeconds, ADatedIdIsPaidOnceThoughItsPayerSleptThroughARetry) {
         Book book = nap.stage.book.attach();
         Result<Session> session = book.open_session(Level::memory);
         require(static_cast<bool>(session), "no session");
+        avoid_short_path();  // which passes only some of these points
         arm({nap.point, 1, SIGSTOP});
         const Result<Receipt> answer = session->pay(nap.payment(dated_ms));
         disarm();

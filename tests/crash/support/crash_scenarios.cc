@@ -44,16 +44,10 @@ void leave_behind(Stage& stage, const Strike& strike, const std::function<void()
   ASSERT_TRUE(is_there) << "nobody was struck";
 }
 
-// The first payment of a session takes the general path. This one is refused, and leaves no trace.
-void enable_short_path(Session& session) {
-  Payment payment(PaymentId{ExternalId::of_number(UINT64_MAX)});
-  (void)!session.pay(payment.debit({UINT32_MAX - 1, 0}, 1).credit({UINT32_MAX - 2, 0}, 1));
-}
-
 void pay_plain(Stage& stage, const Payment& payment, Path path = Path::general) {
   Book book = stage.book.attach();
   Session session = must_open(book);
-  if (path == Path::short_one) enable_short_path(session);
+  if (path == Path::general) avoid_short_path();
   (void)!session.pay(payment);
 }
 
@@ -65,6 +59,7 @@ void pay_against_rival(Stage& stage, const Payment& payment, const Payment& riva
   static const Payment* rival_payment;
   Book book = stage.book.attach();
   Session session = must_open(book), other = must_open(book);
+  avoid_short_path();
   rival_session = &other;
   rival_payment = &rival;
   stage.begin();
@@ -391,7 +386,7 @@ Scenario audit() {
 void pay_guarded(Stage& stage, const Payment& payment, Path path) {
   Book book = stage.book.attach();
   Session session = must_open(book);
-  if (path == Path::short_one) enable_short_path(session);
+  if (path == Path::general) avoid_short_path();
   Payment guarded = payment;
   guarded.guard(must_hold(session, "till", stage.ttl));
   stage.begin();

@@ -48,6 +48,8 @@ inline void PrintTo(const Scenario& scenario, std::ostream* out) { *out << scena
 const std::vector<Scenario>& scenarios();
 
 enum class Path { general, short_one };
+// In a child: its further payments take the general path, each in its usual lane.
+inline void avoid_short_path() { base::tuning.begin_slow |= 1; }
 // In a child: attaches, opens a session, acquires the lease "till" and pays under it.
 void pay_guarded(Stage& stage, const Payment& payment, Path path = Path::general);
 

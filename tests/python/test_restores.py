@@ -5,8 +5,9 @@ import shutil
 import signal
 from collections import namedtuple
 
-from scene import ROOT, Host, Scene, main, open_accounts, payment, until
+from scene import Host, Scene, main, open_accounts, payment, until
 from small_table import TABLE, SmallHost, pay_sales
+from stored_samples import STORED, StoredHost
 
 Saved = namedtuple("Saved", "position incarnation file")
 
@@ -145,18 +146,28 @@ class History(Scene):
         ranges = [file.name.split("-")[1:] for file in (host.journal / "archive").glob("records-*")]
         self.assertTrue(any(int(first) <= position <= int(last) for first, last in ranges), ranges)
 
-    def test_the_ring_of_a_book_without_a_journal_outlives_the_upgrade_at_its_first_start(self):
-        host = Host(self)
-        host.config.write_text(host.config.read_text().replace('"till"', '"older"'))
-        (host.shm / "casbook.older").write_bytes(gzip.decompress((ROOT / "tests/stored/casbook.older.gz").read_bytes()))
-        self.assertIn("format_older", host.run("statement older bank", 3).stderr)
-        self.assertIn("event=book_upgraded", host.start().daemon.said())
-        before = host.ask("statement older bank")
+    def expect_statement_after_reboot(self, host):
+        before = host.ask(f"statement {host.book} bank")
         host.daemon.end(signal.SIGTERM)
-        (host.shm / "casbook.older").unlink()
-        after = host.start().ask("statement older bank")
+        (host.shm / f"casbook.{host.book}").unlink()
+        after = host.start().ask(f"statement {host.book} bank")
         self.assertGreater(len(before), 3)
         self.assertEqual(after[1:-1], before[1:-1])
+
+    def test_the_ring_of_a_book_without_a_journal_outlives_the_upgrade_at_its_first_start(self):
+        host = StoredHost(self, "0.5", "unserved.arena")
+        self.assertIn("format_older", host.run("statement till bank", 3).stderr)
+        self.assertIn("event=book_upgraded", host.start().daemon.said())
+        self.expect_statement_after_reboot(host)
+
+    def test_the_ring_of_a_book_without_a_journal_outlives_an_upgrade_with_a_rename(self):
+        host = Host(self, book="older")
+        (host.shm / "casbook.older").write_bytes(gzip.decompress((STORED / "casbook.older.gz").read_bytes()))
+        refusal = host.run(f"serve {host.config}", 1).stderr
+        self.assertIn("one ID in two spellings", refusal)
+        self.assertNotIn("account set", refusal)
+        host.run("upgrade older --rename 5B0E7C1A94D24F3E8A67C20F9BE1D354=second")
+        self.expect_statement_after_reboot(host.start())
 
 
 if __name__ == "__main__":

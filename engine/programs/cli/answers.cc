@@ -30,6 +30,8 @@ std::string_view find_next_step(const Error& error) {
       if (error.reason == base::Reason::other_leader) return "Run the command on that host";
       return error.reason == base::Reason::no_leader ? "Try again after the election" : "";
     case Code::account_exists:
+      // The other causes, such as two spellings of one ID, have their own remedy.
+      if (!error.detail.contains(" differs in: ")) return "";
       return "To change its limits or its code, run casbook account set";
     case Code::insufficient_available:
     case Code::ceiling_exceeded:

@@ -115,7 +115,7 @@ class Daemons(Scene):
         self.assertIn("only the leader knows", status)
         self.assertRegex(status, r"\ndropped .*datagrams, not payments")
         self.assertNotIn("only the leader knows", group.leader().run("cluster status till").stdout)
-        until(lambda: "Run the command on that host" in follower.run(payment(1), 4).stderr)
+        until(lambda: "Run the command on that host" in follower.run("resize till --accounts 3000", 1).stderr)
 
     def test_slots_that_lack_the_records_from_before_the_join_say_so(self):
         etcd, used, empty = Etcd(self), self.served_host(), Host(self).start()

@@ -108,19 +108,21 @@ class Page(Scene):
         browser.await_text("feeds", "none")
 
     def test_a_table_that_will_soon_be_full_is_a_warning_and_a_full_one_is_an_error(self):
-        host, browser = self.served_host(), self.browser
+        host, browser = Host(self), self.browser
+        host.configure_table("arena", memory_max="1MiB")  # No table can grow.
+        open_accounts(host.start())
         until(lambda: json.loads(host.get("/ui-history.json"))["age_ms"])
         browser.emulate(1200, "light")
         browser.call("Page.navigate", url=host.url + "/ui")
         browser.await_text("tables", "accounts 3 ")
         self.assertNotIn("capacity", browser.text("troubles"))
         with host.open_client() as client:
-            for number in range(497):
+            for number in range(1497):
                 client.open_account(f"customer-{number}", "EUR")
-        browser.await_text("troubles", "The table of accounts is 25% full and will be full in 30 min")
+        browser.await_text("troubles", "The table of accounts is 75% full and will be full in 3.3 min")
         self.await_status("warn", "serving, ")
         self.assertEqual(browser.evaluate("document.querySelector('#tables td:last-child .warn').innerText"),
-                         "30\xa0min")
+                         "3.3\xa0min")
         host.run("ledger open till USD --scale 2")
         browser.await_text("troubles", "The table of ledgers is full. Raise the limit with casbook resize.")
         self.await_status("error", "serving, 1 error, ")

@@ -160,10 +160,8 @@ class NoProof(RebuildScene):
         self.expect_still_quarantined(victim)
         self.assertEqual(list_evidence(victim), [])
 
-    def test_nothing_is_rebuilt_without_the_key(self):
-        self.group = self.served_group()
-        self.group.run(LARGE_PAYMENT)
-        victim = self.group.follower()
+    def test_nothing_is_rebuilt_if_the_key_is_false(self):
+        victim = self.serve("rebuild_diverged = false").follower()
         flip_bit(victim, "balance till alice")
         victim.daemon.await_words("majority=yes")
         self.expect_still_quarantined(victim)

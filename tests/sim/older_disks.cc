@@ -42,8 +42,13 @@ class OlderDisk : public testing::TestWithParam<uint64_t>, public SimScene {
 
   // Returns whether so many more payments became durable.
   bool pay_durably(int count) {
-    if (!run_until([&] { return leader() != nullptr; }, 5)) return false;
-    run_for(100 * kSimMs);
+    // A leader resigns if a host that has just started shows it that its disk is older.
+    for (int round = 0; round < 2; ++round) {
+      if (!run_until([&] { return leader() != nullptr; }, 5)) return false;
+      run_for(100 * kSimMs);
+      if (leader()) break;
+    }
+    if (!leader()) return false;
     const uint64_t before = leader()->book().next_lsn();
     pay(*leader(), count, 1);
     run_for(300 * kSimMs);

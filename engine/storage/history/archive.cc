@@ -127,6 +127,8 @@ Result<ArchiveReport> verify_extents(const StoredRecords& stored, std::set<std::
 }  // namespace
 
 Result<void> ensure_archive(const std::string& journal_directory) {
+  // An archive that is out of order, such as a link to an unmounted disk, must not stop a start.
+  if (has_archive(journal_directory)) return {};
   const auto archive = journal::DirectoryStorage::open(archive_path(journal_directory));
   return archive ? Result<void>() : archive.error();
 }

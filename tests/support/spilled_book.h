@@ -21,6 +21,17 @@ class SpilledBook : public SmallBook {
   SpilledBook(const SpilledBook&) = delete;
   SpilledBook& operator=(const SpilledBook&) = delete;
 
+  // These do not wait for the journal, which no daemon writes.
+  Account open(std::string_view id, const AccountLimits& limits = {.min_available = 0}) {
+    return must(session.open_account(account_id(id), {.ledger = "EUR", .limits = limits},
+                                     {.level = Level::memory}));
+  }
+  Account open_with(std::string_view id, Amount amount) {
+    const Account account = open(id);
+    fund(account, amount);
+    return account;
+  }
+
   Payment sale(const PaymentId& id, Amount amount = 10) const {
     return Payment(id).debit(world, amount).credit(shop, amount);
   }

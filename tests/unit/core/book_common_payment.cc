@@ -31,7 +31,7 @@ std::string text_of(const Result<Receipt>& answer) {
 // Each change begins where the last one of its word ended, and the last is what the cell holds.
 void expect_complete_changes(const SmallBook& small, const IdTable& below) {
   std::map<std::pair<uint64_t, uint32_t>, uint64_t> words;
-  LogReader reader = must(small.book.read_log());
+  LogReader reader = must(small.book.read_log({}, Level::memory));
   while (const auto record = must(reader.next()))
     for (const WordChange& change : record->changes)
       ASSERT_EQ(std::exchange(words[{change.cell, change.word}], change.new_value),
@@ -93,7 +93,7 @@ Answers answers_to_traffic(bool has_short_way) {
                                    small.open("c", {.min_available = 0, .max_available = 30}),
                                    small.open("d", kNoLimits),
                                    small.open("closed")};
-  must(small.session.close_account(accounts.back()));
+  must(small.session.close_account(accounts.back(), {.level = Level::memory}));
   const Lease stale = must(small.session.try_acquire("job")).lease;
   must(small.session.release(stale));
   const Lease held = must(small.session.try_acquire("job")).lease;

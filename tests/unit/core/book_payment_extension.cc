@@ -35,9 +35,8 @@ class Extension : public testing::Test, protected SmallBook {
   // Pays until one payment's record is used again, and at each access meanwhile loads that
   // payment as a late helper would. Counts the results, while the record's status was unchanged.
   std::map<std::string, int> load_until_reused() {
-    // A plain payment takes the first slot of the block. When the block is reused, that slot and
+    // The shop's funding has the first slot of the block. When the block is reused, that slot and
     // the next get one payment, which overwrites the extension but not its record in the third.
-    fund(shop_, 1);
     const uint64_t reference = reference_at(pay(session, 'x'));
     const commit::Instance instance = below_.store.find_instance(reference);
     const auto is_unchanged = [&] { return instance.owns(instance.status->lo.load_relaxed()); };

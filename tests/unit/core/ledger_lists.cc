@@ -1,6 +1,7 @@
 // Linked payments and references, by the public API.
 #include <gmock/gmock.h>
 
+#include "support/dated_id.h"
 #include "support/id_table.h"
 #include "support/ledger_day.h"
 #include "support/spilled_book.h"
@@ -74,7 +75,7 @@ TEST_F(Lists, NameWhatIsWrongAndPayNothing) {
   EXPECT_THAT(second(transfer("2", a_, {79, 0}, 1)), HasSubstr("account_missing"));
   EXPECT_THAT(second(transfer("2", c_, b_, INT64_MAX)), HasSubstr("amount_overflow"));
   EXPECT_THAT(second(transfer("2", a_, b_, 1).guard({})), HasSubstr("lease_missing"));
-  const PaymentId future = uuid_v7(base::wall_clock_ms() + 86'400'000, 1);
+  const PaymentId future = ulid(base::wall_clock_ms() + 86'400'000, 1);
   EXPECT_THAT(second(Payment(future).debit(a_, 1).credit(b_, 1)), HasSubstr("from_future"));
   EXPECT_EQ(code_of(pay({})), Code::bad_argument);
   EXPECT_EQ(code_of(book.lookup(payment_id("1"))), Code::payment_missing);

@@ -42,7 +42,7 @@ TEST_F(CommandBooks, StatusSaysHowFullTheTableOfIdsIs) {
   const json status = run({"status", "b", "--json"}).object();
   EXPECT_EQ(status.at("payments_fill"), 1 / 2000.0);
   EXPECT_EQ(status.at("payments_max_long_ids"), 400);
-  EXPECT_NE(run({"status", "b"}).out.find("payments fill     0 % full"), std::string::npos);
+  EXPECT_NE(run({"status", "b"}).out.find("payments fill    0 % full"), std::string::npos);
 }
 
 TEST_F(CommandBooks, CreateSetsTheModeAndDestroyRemovesTheName) {
@@ -68,7 +68,7 @@ TEST_F(CommandBooks, StatusCountsWhatIsInTheBook) {
   EXPECT_EQ(status.at("payment_entries"), 1);
   EXPECT_EQ(status.at("sessions"), 0);
   EXPECT_TRUE(status.at("position").is_string());
-  EXPECT_NE(run({"status", "b"}).out.find("accounts          3 of 64"), std::string::npos);
+  EXPECT_NE(run({"status", "b"}).out.find("accounts         3 of 64"), std::string::npos);
 }
 
 TEST_F(CommandBooks, AuditProvesConservation) {

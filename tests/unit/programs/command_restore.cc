@@ -101,6 +101,7 @@ TEST_F(RestoreUntil, BeginsAnIncarnationThatValidatesSavedPositions) {
 
 TEST_F(RestoreUntil, ReportsTheRangeOfValidTimes) {
   run({"backup", "b", disk_.path() + "/backup"});
+  run({"backup", "b", disk_.path() + "/recent", "--without-archive"});
   daemon_->stop();
   const auto said = [&](const char* from, const char* time) {
     const Ended ended = restore(from, "new", time);
@@ -108,7 +109,8 @@ TEST_F(RestoreUntil, ReportsTheRangeOfValidTimes) {
   };
   EXPECT_THAT(said("journal", "noon"), HasSubstr("--until: expected a time like"));
   EXPECT_THAT(said("journal", "2001-01-01"), HasSubstr("after the book's first record"));
-  EXPECT_THAT(said("backup", "2001-01-01"), HasSubstr("Z or later"));
+  EXPECT_THAT(said("backup", "2001-01-01"), HasSubstr("after the book's first record"));
+  EXPECT_THAT(said("recent", "2001-01-01"), HasSubstr("Z or later"));
 }
 
 }  // namespace

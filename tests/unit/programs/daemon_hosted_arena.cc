@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 
 #include "daemon/metrics/reporter.h"
+#include "journal/directory_storage.h"
 #include "maintenance/host/introduction.h"
 #include "maintenance/rebuild/group_resize.h"
 #include "maintenance/rebuild/hosted_arena.h"
@@ -278,18 +279,21 @@ class KeptSegments : public Hosted {
     host().tie_to_log([this] { return end() - 1; }, nullptr);
     must(host_->rebuild(last()));
   }
+  ~KeptSegments() override { host_.reset(); }
+  HostedArena& host() { return host_.emplace(config_, *journal_, state_); }
   void write_all() {
-    for (const std::string& name : must(disk_.list()))
-      if (journal::segment_number(name)) must(disk_.remove(name));
-    write_segments(disk_, leader_.replica.mapping(), records_of(leader_.store(), 1, end()),
+    for (const std::string& name : must(journal_->list()))
+      if (journal::segment_number(name)) must(journal_->remove(name));
+    write_segments(*journal_, leader_.replica.mapping(), records_of(leader_.store(), 1, end()),
                    {.per_entry = 7, .per_segment = 30, .barriers = kBarriers});
     before_ = segments().size();
   }
   std::vector<journal::Segment> segments() const {
     // A listing fails where a segment is removed under it.
     Result<std::vector<journal::Segment>> listed = Code::book_missing;
-    await(
-        [&] { return static_cast<bool>(listed = journal::list_segments(disk_, kTestJournalId)); });
+    await([&] {
+      return static_cast<bool>(listed = journal::list_segments(*journal_, kTestJournalId));
+    });
     return must(std::move(listed));
   }
   // That the log begins with.
@@ -324,6 +328,10 @@ class KeptSegments : public Hosted {
     take_checkpoint();
   }
 
+  // Only archived segments are removed, and an archive needs a real directory.
+  ScratchDirectory journal_directory_;
+  const std::unique_ptr<journal::DirectoryStorage> journal_ =
+      must(journal::DirectoryStorage::open(journal_directory_.path()));
   uint64_t before_ = 0, looks_ = 0;
 };
 
@@ -350,6 +358,7 @@ TEST_F(KeptSegments, AreAllWhileTheLogIsNotKnown) {
   take_two_checkpoints();
   host_.reset();
   ASSERT_TRUE(must(host().attach()));
+  take_checkpoint();  // This tells the daemon what is archived.
   EXPECT_EQ(segments().size(), before_);
   EXPECT_GT(host_->served()->superfluous_index(), kBarriers);
   EXPECT_TRUE(comes_to_base(kBarriers));
@@ -363,6 +372,7 @@ TEST_F(KeptSegments, AreThoseThatSomebodyReads) {
   journal::SegmentHolds holds;
   host_->tie_to_log({}, &holds);
   auto hold = holds.hold();
+  take_checkpoint();
   look(UINT64_MAX);
   EXPECT_EQ(segments().size(), before_);
   hold.reset();

@@ -160,10 +160,9 @@ class StrandedPayments(RestoreCase):
         self.assertEqual([self.funds(each) for each in (ALICE, SHOP, BOB)], ["93.00/0.00", "-5.00/5.00", "9.00/0.00"])
 
     def test_an_outcome_in_a_gap_is_assumed_for_the_named_payer_only(self):
-        backup = self.back_up(self.two)
-        self.stop(self.two)
-        self.two = self.restore(backup)
-        self.admit(f"2 {self.two.gateway.endpoint} --accept-differences")
+        self.two.gateway.stop()
+        self.two.lose_history()
+        self.start_gateway(self.two.start())
         self.assertIn("--assume paid", self.groups(f"end p --payer {ALICE}", 1))
         self.assertEqual(self.rows(f"end p --payer {ALICE} --assume paid")[0]["outcome"], "executed")
         self.assertEqual(self.rows("end c --assume refused")[0]["outcome"], "payee_missing")

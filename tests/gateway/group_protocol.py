@@ -62,7 +62,8 @@ class OtherProtocol(ClusterCase):
         wire = self.two.gateway.connect()
         self.assert_refused(wire(payment("q")), "group_unavailable retry=now")
         self.assert_refused(wire(payment("p", "5")), "outcome_unknown")
-        self.assertEqual(self.funds(BANK), "-5.00/5.00")
+        funds = fields(wire(f"CASBOOK.BALANCE {BANK}"))
+        self.assertEqual((funds["available"], funds["held"]), ("-5.00", "5.00"))
         # One of the two orders begins with the stale host.
         endpoints = [stale, self.start_gateway(self.one).endpoint]
         for name in "q", "r":

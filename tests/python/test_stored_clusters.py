@@ -92,12 +92,26 @@ class UnevenHistories(StoredCluster, Scene):
         super().setUp()
         self.install("uneven-0.5", has_memory=False)
 
+    def start_without_archivist(self):
+        archivist, *others = self.group
+        others = Group(host.start() for host in others)
+        until(lambda: any(host.daemon.count("book_not_upgraded.*host that is down: node 1") for host in others))
+        return archivist, others
+
+    def test_the_other_hosts_convert_without_it_once_it_is_removed(self):
+        if self.ran_in_namespaces():
+            return
+        _, others = self.start_without_archivist()
+        others[0].daemon.stop()
+        self.assertFalse((others[0].shm / "casbook.till").exists(), "the earlier release cannot start beside it")
+        others[0].start()
+        others.run("cluster remove till 1 --force")
+        self.expect_as_stored(others, self.answers["payments"][-1:])
+
     def test_the_other_hosts_wait_for_it_and_recall_the_ids_too(self):
         if self.ran_in_namespaces():
             return
-        archivist, *others = self.group
-        others = Group(host.start() for host in others)
-        until(lambda: any(host.daemon.count("resize_ordered") for host in others))
+        archivist, others = self.start_without_archivist()
         archivist.start()
         self.expect_as_stored(self.group, self.answers["payments"])
         archivist.daemon.end()

@@ -66,6 +66,13 @@ class Conversion(Scene):
                         expect_first_answer(host, answer, each)
                 host.expect_whole_in_brief()
 
+    def test_a_payment_wins_over_its_refused_retry_also_after_its_run_is_rebuilt(self):
+        host = StoredHost(self, "refused-0.5", "journal").start().expect_whole()
+        host.daemon.stop()
+        for folder in host.journal / "ids", host.journal / "archive/ids":
+            shutil.rmtree(folder, ignore_errors=True)
+        host.reboot().expect_whole()
+
     def test_holds_and_refunds_continue_after_a_resize(self):
         for release in RELEASES:
             with own_scene(self, release):

@@ -193,8 +193,7 @@ TEST(StampedAttemptInAGroup, NeverCommitsOnceItsSlotHasMoved) {
     books.found();
     const Payment moved = prepare_payment(books, "{a}"), unmoved = prepare_payment(books, "{b}");
     Session own = must(books[1].book.open_session());
-    // After its first payment, a session takes the short path.
-    if (random.one_in(2)) must(own.pay(prepare_payment(books, "{c}")));
+    base::tuning.begin_slow = random.one_in(2);  // It selects the general path.
     const auto attempt = [&](const Payment& payment, Position stamp) {
       const auto scope = api::stamp_session(own, {stamp, slot_of(payment.id().value.text())});
       return own.pay(payment);

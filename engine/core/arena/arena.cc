@@ -139,7 +139,8 @@ Result<std::unique_ptr<Mapping>> attach(const std::string& directory, const std:
     return base::error_of(Code::book_missing,
                           *path +
                               " waits for the leader of its cluster to convert it. Start the "
-                              "daemons of this release on a majority of the hosts");
+                              "daemons of this release on all hosts. If they run, `casbook upgrade` "
+                              "on the leader tells what it waits for");
   return MappingAccess::map(*file, *path, access, *header, false);
 }
 

@@ -47,7 +47,7 @@ constexpr IdBucket kIdBuckets[] = {
 };
 constexpr uint32_t kIdEntriesMax = 7;
 constexpr uint8_t kIdBucketShape = 1;
-inline constexpr const IdBucket& kIdBucket = kIdBuckets[kIdBucketShape];  // in which payments are made
+constexpr IdBucket kIdBucket = kIdBuckets[kIdBucketShape];  // in which payments are made
 
 constexpr bool is_first_free_exact(const IdBucket& bucket) {
   uint64_t prints = 0;

@@ -17,6 +17,7 @@
 #include "maintenance/rebuild/memory_check.h"
 #include "maintenance/rebuild/new_incarnation.h"
 #include "maintenance/rebuild/stale_arena.h"
+#include "migration/book/id_recall.h"
 #include "node/announce.h"
 #include "support/event_log.h"
 
@@ -47,6 +48,22 @@ auto run_patiently(const std::function<bool()>& must_stop, const Step& step) {
       must_stop);
   if (!done) result = done.error();
   return result;
+}
+
+// Every host must recall the same payment IDs, so a conversion that needs the history waits for all
+// of it. Any other one waits only briefly, before it records what is missing as dropped.
+Result<void> gather_history(const std::shared_ptr<api::Core>& former, const PeerRepairs& peers,
+                            const std::function<bool()>& must_stop) {
+  constexpr std::chrono::milliseconds kGatherPause{100};
+  constexpr int kOptionalTries = 20;
+  const auto is_needed = migration::needs_history(former);
+  if (!is_needed) return is_needed.error();
+  for (int tries = 0; *is_needed || tries < kOptionalTries; ++tries) {
+    if (peers.gather_history(former->store, must_stop)) break;
+    if (must_stop()) return Code::wait_cancelled;
+    std::this_thread::sleep_for(kGatherPause);
+  }
+  return {};
 }
 
 }  // namespace
@@ -380,9 +397,8 @@ Result<void> HostedArena::apply_resize_order(Arena& arena, const raft::LogEntry&
   const auto write = [&] {
     if (auto removed = remove_damaged_checkpoints_after(storage_, entry.last()); !removed)
       return removed;
-    // The conversion recalls payment IDs from the history, so every host needs all of it.
     if (is_conversion)
-      if (auto gathered = repairs_.gather_history(arena.store(), [this] { return must_stop(); }); !gathered)
+      if (auto gathered = gather_history(arena.core(), repairs_, [this] { return must_stop(); }); !gathered)
         return gathered;
     return checkpoint_resized_book(
         config_, arena.core(), entry, storage_,

@@ -50,10 +50,11 @@ double estimate_growth_in(std::span<const DatedBytes> history, int64_t begin_ms,
 
 // Files may come and go meanwhile. They are not opened, which could evict them from the page cache.
 double count_folder_bytes(const std::string& path) {
+  const std::string folder = path + "/";
   double bytes = 0;
   if (const auto names = journal::DirectoryStorage::at(path).list())
     for (const std::string& name : *names)
-      if (struct stat status{}; stat((path + "/" + name).c_str(), &status) == 0)
+      if (struct stat status{}; stat((folder + name).c_str(), &status) == 0)
         bytes += static_cast<double>(status.st_size);
   return bytes;
 }

@@ -5,6 +5,7 @@
 #include "base/error.h"
 #include "base/probe.h"
 #include "book/spill/spill_state.h"
+#include "book/spill/spill_view.h"
 #include "history/catalog.h"
 #include "history/timeline.h"
 #include "migration/book/cell_conversion.h"
@@ -54,8 +55,7 @@ Result<void> recall_history(history::Timeline& timeline, const TakeEntry& take) 
 }
 
 bool is_refusal_of_paid(const SpillEntry& entry, const SpillEntry& paid) {
-  return entry.is_id() && entry.code() != 0 && entry.code() != book::kCrossing && paid.is_id() &&
-         paid.code() == 0 && paid.form().is_same(entry.form());
+  return book::is_refused_id(entry) && book::is_paid_id(paid) && paid.form().is_same(entry.form());
 }
 
 // Removes copies and superseded refusals from entries that have one hash.
@@ -158,7 +158,7 @@ class IdRecall {
                       std::ranges::any_of(stored.extents(), [](const history::Extent& extent) {
                         return has_finite_window(extent.layout.geometry);
                       });
-    return needs_history() ? stored.cold_state() : Result<void>();
+    return stored.cold_state();
   }
 
   uint64_t estimate_bytes() const {
@@ -178,9 +178,9 @@ class IdRecall {
     return written;
   }
 
- private:
   bool needs_history() const { return was_lengthened_ || may_have_reused_ids(core_.store); }
 
+ private:
   // A restore can leave gaps, which a daemon would repair in the same two ways.
   Result<spill::OpenChain> open_whole_chain() {
     const auto never = [] { return false; };
@@ -213,7 +213,7 @@ class IdRecall {
       if (!taken) return taken.error();
     }
     const auto gone_ms = recall_tables(core_, take);
-    if (!gone_ms) return gone_ms;
+    if (!gone_ms) return gone_ms.error();
     const bool has_spilled = book::read_spill_state(core_.store, core_.tables).spilled != 0;
     return has_spilled ? forgotten_ms : *gone_ms;
   }
@@ -285,6 +285,12 @@ Result<void> write_converted_runs(const std::shared_ptr<api::Core>& former, Posi
   if (auto written = recall.write_runs(last); !written) return written;
   base::fault_point(base::FaultPoint::convert_after_runs);
   return {};
+}
+
+Result<bool> needs_history(const std::shared_ptr<api::Core>& former) {
+  IdRecall recall(former);
+  if (auto opened = recall.open(); !opened) return opened.error();
+  return recall.needs_history();
 }
 
 Result<void> expect_room_for_runs(const std::shared_ptr<api::Core>& former, uint64_t other_bytes) {

@@ -20,6 +20,8 @@ Result<std::vector<book::SpillWords>> recall_ids(const std::shared_ptr<api::Core
 // A crash leaves the former runs, perhaps beside one that covers them. Any release can use both.
 // Errors: no_space, with the bytes needed; damaged; those of the history and of the disk.
 Result<void> write_converted_runs(const std::shared_ptr<api::Core>& former, Position last);
+// Returns whether only the history may have some of the IDs.
+Result<bool> needs_history(const std::shared_ptr<api::Core>& former);
 // Checks that the journal's disk has room for those runs, and for `other_bytes`.
 Result<void> expect_room_for_runs(const std::shared_ptr<api::Core>& former,
                                   uint64_t other_bytes = 0);

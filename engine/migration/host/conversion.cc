@@ -126,7 +126,7 @@ class HostConversion {
         log_event(daemon::Severity::info, "arena_stale", {{"path", arena_->path()}});
         return {};
       }
-      if (code != Code::damaged && code != Code::truncated) return sound;
+      if (code != Code::damaged && code != Code::truncated) return sound.error();
       log_event(daemon::Severity::error, "arena_rejected", {{"error", sound.error().message()}});
       return {};
     }
@@ -343,6 +343,14 @@ Result<void> prepare_node(const Config& config, journal::DirectoryStorage& stora
     if (done) done = begin_archive(storage.describe());
   }
   return done && *arena ? arena::destroy(directory, config.book) : done;
+}
+
+void remove_unconverted_arena(const Config& config) {
+  const std::string& directory = config.create.directory;
+  const auto file =
+      arena::attach(directory, config.book, arena::Access::read_only, arena::Layouts::any);
+  if (file && !(*file)->geometry().is_converted())
+    (void)!arena::destroy(directory, config.book);  // else `casbook destroy` does
 }
 
 }  // namespace casbook::migration

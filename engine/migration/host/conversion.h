@@ -29,5 +29,8 @@ Result<Converted> convert_stopped_book(daemon::Config config, std::span<const st
 // Lets a node start on a journal that is not converted. Its leader then orders the conversion. The
 // caller holds the journal's lock.
 Result<void> prepare_node(const daemon::Config& config, journal::DirectoryStorage& storage);
+// Removes what such a node leaves if it stops before the conversion, because the earlier release
+// could not start beside that file.
+void remove_unconverted_arena(const daemon::Config& config);
 
 }  // namespace casbook::migration

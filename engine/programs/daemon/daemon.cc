@@ -106,8 +106,9 @@ Result<void> serve(const Config& at_start) {
   for (bool is_to_run = pace_restarts(stop); is_to_run;) {
     const auto left = config.cluster.is_set() ? serve_as_node(config, **storage, keys, legacy, stop)
                                               : serve_alone(config, **storage, stop, legacy);
+    is_to_run = left && *left != Left::stopped;
+    if (!is_to_run) migration::remove_unconverted_arena(config);
     if (!left) return left.error();
-    is_to_run = *left != Left::stopped;
     if (legacy.grown.core) config.cluster = legacy.grown.cluster;
     clear_troubles("no_next_segment");  // the next life finds out anew
   }

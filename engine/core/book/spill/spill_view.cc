@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "base/error.h"
+#include "book/accounts/hold_table.h"
+#include "book/ids/payment_ids.h"
 #include "book/spill/open_runs.h"
 #include "book/spill/run_reader.h"
 #include "book/spill/spill_state.h"
@@ -123,15 +125,21 @@ class RunWalk {
 
 // Returns false if the search has to begin again.
 bool search_runs(RunWalk& walk, const SpillKey& key, const RunReader::Visit& visit,
-                 const SpillSearch& search) {
+                 const std::function<bool()>& is_settled) {
   const DiskCandidates suspicion(walk.filter(), walk.catalog().head, key);
   const std::vector<RunSummary> runs = walk.catalog().runs;
-  for (size_t i = runs.size(); i-- > 0 && search.entry.empty();)
+  for (size_t i = runs.size(); i-- > 0 && !is_settled();)
     if (suspicion.falls_on(runs[i]) && !walk.find(runs[i], key.hash, visit)) return false;
   return true;
 }
 
 }  // namespace
+
+bool is_paid_id(const SpillEntry& entry) { return entry.is_id() && entry.code() == 0; }
+
+bool is_refused_id(const SpillEntry& entry) {
+  return entry.is_id() && entry.code() != 0 && entry.code() != kCrossing;
+}
 
 SpillView::SpillView(const commit::Store& store, const Tables& tables)
     : store_(store), spilled_word_(find_spilled_word(store, tables)) {}
@@ -156,14 +164,27 @@ Result<SpillSearch> find_spilled(const commit::Store& store, const SpillKey& key
   Filter filter = find_filter(store, spilled, head);
   if (!filter) return spill_unreadable();
   if (DiskCandidates(*filter, head, key).is_none()) return search;
+  // The newest entry answers, but a refusal from before the conversion may hide a payment.
+  const uint64_t horizon = commit::peek_word(store, Tables(store).hold(0), kReuseHorizon).version;
+  const auto may_hide_payment = [&](const SpillEntry& entry) {
+    return entry.position() <= horizon && is_refused_id(entry);
+  };
+  const auto supersedes = [&](const SpillEntry& entry, const SpillEntry& other) {
+    if (may_hide_payment(other) && is_paid_id(entry)) return true;
+    return entry.position() > other.position() && !(may_hide_payment(entry) && is_paid_id(other));
+  };
   const auto visit = [&](const SpillEntry& entry) {
-    const uint64_t newest = search.entry.empty() ? 0 : SpillEntry(search.entry.data()).position();
-    if (entry.position() > newest && entry.position() <= spilled && is_wanted(entry))
+    const bool is_better =
+        search.entry.empty() || supersedes(entry, SpillEntry(search.entry.data()));
+    if (is_better && entry.position() <= spilled && is_wanted(entry))
       search.entry.assign(entry.words().begin(), entry.words().end());
+  };
+  const auto is_settled = [&] {
+    return !search.entry.empty() && !may_hide_payment(SpillEntry(search.entry.data()));
   };
   // Progress: another round means that the daemon has replaced runs.
   for (RunWalk walk(store, spilled, std::move(filter)); walk.is_ready(); search.entry.clear()) {
-    if (!search_runs(walk, key, visit, search)) continue;
+    if (!search_runs(walk, key, visit, is_settled)) continue;
     search.forgotten_ms = walk.forgotten_ms();
     return search;
   }

@@ -57,7 +57,8 @@ struct SpillSearch {
   // An ID that is dated up to this may have been lost before the book's conversion.
   int64_t forgotten_ms = -1;
 };
-// Finds the newest entry with the key's hash that `is_wanted`. Errors: spill_unreadable().
+// Finds the newest entry with the key's hash that `is_wanted`. A payment wins over a later refusal
+// of its ID from before the conversion. Errors: spill_unreadable().
 Result<SpillSearch> find_spilled(const commit::Store& store, const SpillKey& key,
                                  const std::function<bool(const SpillEntry&)>& is_wanted);
 
@@ -71,5 +72,9 @@ CatalogHead read_spill_figures(const commit::Store& store);
 
 // The refusal of a request whose answer may be in a run that cannot be read.
 Error spill_unreadable();
+
+// An ID whose payment is crossing to another group is neither.
+bool is_paid_id(const SpillEntry& entry);
+bool is_refused_id(const SpillEntry& entry);
 
 }  // namespace casbook::book

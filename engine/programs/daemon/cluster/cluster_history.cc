@@ -1,14 +1,12 @@
 #include "daemon/cluster/cluster_history.h"
 
 #include <algorithm>
-#include <thread>
 
 #include "base/clock.h"
 #include "base/error.h"
 #include "daemon/cluster/history_rules.h"
 #include "history/archive.h"
 #include "history/retention.h"
-#include "log/log_reader.h"
 
 namespace casbook::daemon {
 
@@ -17,7 +15,6 @@ namespace {
 constexpr int64_t kFetchPauseNsMin = 200 * base::kNsPerMs;
 constexpr int64_t kFetchPauseNsMax = 10'000 * base::kNsPerMs;
 constexpr int64_t kGapSearchRestNs = 60'000 * base::kNsPerMs;
-constexpr int64_t kSilentHostWaitNs = 30'000 * base::kNsPerMs;
 constexpr std::chrono::seconds kHistoryHandshakeTime{2};
 
 Error describe_silence(const std::vector<HistorySource>& sources) {
@@ -141,26 +138,18 @@ Result<void> ClusterHistory::repair(const DamagedHistory& damaged,
                       : fill_gap(fetch, damaged.records);
 }
 
-// A host that is down, or does not know yet what is committed, is awaited only for a while.
 Result<void> ClusterHistory::gather(const commit::Store& book, const MustStop& must_stop) {
-  const uint64_t last_lsn = log::last_position(book).lsn();
-  const auto is_current = [&](const HistorySource& source) {
-    return source.stored_ranges && source.stored_ranges->committed_lsn >= last_lsn;
-  };
-  const int64_t until_ns = base::monotonic_ns() + kSilentHostWaitNs;
-  for (; !must_stop();
-       std::this_thread::sleep_for(std::chrono::nanoseconds(kFetchPauseNsMin / 10))) {
-    if (describe_own().committed.lsn() < last_lsn) continue;
-    const auto own = ask({config_.cluster.node, ""}, must_stop);
-    if (!own) return own.error();
-    if (own->list_gaps().empty()) return {};
-    const bool is_patient = base::monotonic_ns() < until_ns;
-    if (is_patient && !std::ranges::all_of(ask_other_members(must_stop), is_current)) continue;
-    const auto done = complete(*own, history::Lineage(book), false);
-    if (done || (!is_patient && done.error().code == Code::past_missing)) return {};
-    if (!is_patient) return done;
-  }
-  return Code::wait_cancelled;
+  Error starting = base::error_of(Code::past_missing, "a host does not know yet what is committed");
+  if (describe_own().committed.value == 0) return starting;
+  const auto own = ask({config_.cluster.node, ""}, must_stop);
+  if (!own) return own.error();
+  const history::RangeSet gaps = own->list_gaps();
+  if (gaps.empty()) return {};
+  // Such a host would offer less than it has.
+  for (const HistorySource& source : ask_other_members(must_stop))
+    if (source.stored_ranges && source.stored_ranges->committed_lsn < gaps.back().last)
+      return starting;
+  return complete(*own, history::Lineage(book), false);
 }
 
 void ClusterHistory::run_round(const history::Lineage& lineage) {

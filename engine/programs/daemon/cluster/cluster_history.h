@@ -25,6 +25,9 @@ class ClusterHistory {
   OwnHistory describe_own() const;
   // Blocks. The host may be this one, and need not be a member.
   Result<history::StoredRanges> ask(const raft::Server& host, const MustStop& must_stop) const;
+  // Fetches all the records of `book` that this host lacks and another has. Blocks. Errors:
+  // past_missing if a host that may have more does not answer; those of the fetch.
+  Result<void> gather(const commit::Store& book, const MustStop& must_stop);
   // This must outlive the result.
   PeerRepairs offer_repairs();
 
@@ -34,7 +37,6 @@ class ClusterHistory {
   std::vector<HistorySource> ask_other_members(const MustStop& must_stop) const;
   uint64_t count_reserved_bytes() const;
   Result<void> repair(const DamagedHistory& damaged, const MustStop& must_stop) const;
-  Result<void> gather(const commit::Store& book, const MustStop& must_stop);
   void run_round(const history::Lineage& lineage);
   Result<void> complete(const history::StoredRanges& own, const history::Lineage& lineage,
                         bool is_first_try);

@@ -16,6 +16,23 @@
 
 namespace casbook::daemon {
 
+namespace {
+
+// The leader collects the history before its order, while a host that is lost can still be removed.
+Result<void> prepare_conversion(ClusterHistory& history, const std::shared_ptr<api::Core>& core,
+                                const ClusterHistory::MustStop& must_stop) {
+  const auto needs_history = migration::needs_history(core);
+  if (!needs_history) return needs_history.error();
+  if (const auto whole = *needs_history ? history.gather(core->store, must_stop) : Result<void>();
+      !whole)
+    return base::reword(whole.error(),
+                        "the conversion needs the history, which has evicted payment IDs, and " +
+                            whole.error().detail);
+  return migration::expect_room_for_runs(core);
+}
+
+}  // namespace
+
 Result<Json> ClusterNode::handle_resize_request(const Json& request) {
   const auto limits = read_cluster_resize(request);
   if (!limits) return limits.error();
@@ -43,13 +60,13 @@ void ClusterNode::grow_tables_if_due(TableGrowth& table_growth) {
 
 // No program can attach to a book that is not converted, so it has no payments to pause.
 void ClusterNode::convert_if_due(const std::shared_ptr<api::Core>& core) {
-  constexpr int64_t kConversionRestNs = 2'000'000'000;
+  constexpr int64_t kConversionRestNs = 1'000'000'000;
   if (base::monotonic_ns() < next_conversion_ns_) return;
   next_conversion_ns_ = base::monotonic_ns() + kConversionRestNs;
   growing_.begin([this, core] {
-    const auto room = migration::expect_room_for_runs(core);
+    const auto ready = prepare_conversion(history_, core, [this] { return growing_.must_stop(); });
     const auto ordered =
-        room ? order_resize(find_present_limits(*core), Reservation::of_majority) : room.error();
+        ready ? order_resize(find_present_limits(*core), Reservation::of_majority) : ready.error();
     if (ordered || ordered.error().code == Code::not_leader)
       return clear_troubles("book_not_upgraded");
     raise_trouble(
@@ -80,7 +97,7 @@ Result<Json> ClusterNode::handle_upgrade_request(const Json& request) {
   commit_in_own_session(*core, [&](log::LogWriter& writer) {
     renamed = migration::rename_accounts(writer, renames.get<std::vector<std::string>>());
   });
-  if (renamed) renamed = migration::expect_room_for_runs(core);
+  if (renamed) renamed = prepare_conversion(history_, core, [] { return false; });
   const auto tried =
       renamed ? try_resize(config_, core->store, find_present_limits(*core)) : renamed.error();
   return tried ? Result<Json>(Json::object()) : tried.error();

@@ -24,8 +24,7 @@ std::string explain_other_release(uint64_t version) {
   CASBOOK_ASSERT(version != transport::kWireVersion);
   return std::string(version > transport::kWireVersion ? "runs a later" : "runs an earlier") +
          " release, which cannot work with this host's release " CASBOOK_VERSION
-         ". Install the same release on every host. Then restart a minority of the hosts, then "
-         "the leader, and then the rest";
+         ". Install the same release on every host, and restart all of them. See upgrading.md";
 }
 
 void report_refused_stream(const std::string& explanation, int64_t now_ns) {

@@ -350,7 +350,7 @@ class Doubts(BookCase):
         unnumbered = b'-CASBOOK bad_argument retry=never - option: expected only PIN, got "1"\r\n'
         for refusal, cause in (numbered, "has another protocol"), (unnumbered, "is older than this program"):
             # The login is one pipeline, whose first reply is OK. A second attempt would reach the real gateway, and succeed.
-            refused = casbook(self.PAY, self.start_proxy(b"+OK\r\n" + refusal, command=b"CASBOOK.IDENTITY"), 3)
+            refused = casbook(self.PAY, self.start_proxy(b"+OK\r\n" + refusal, command=b"CASBOOK.IDENTITY"), 4)
             self.assertRegex(refused.stderr, f"{cause}.*gateways first")
             with self.assertRaisesRegex(Error, f"{cause}.*gateways first"):
                 Client(self.start_proxy(b"+OK\r\n" + refusal, command=b"CASBOOK.IDENTITY"))

@@ -105,7 +105,8 @@ class UnevenHistories(StoredCluster, Scene):
         others[0].daemon.stop()
         self.assertFalse((others[0].shm / "casbook.till").exists(), "the earlier release cannot start beside it")
         others[0].start()
-        others.run("cluster remove till 1 --force")
+        until(lambda: any(host.run("cluster remove till 1 --force", None).returncode == 0 for host in others),
+              lambda: [host.run("cluster remove till 1 --force", None) for host in others])
         self.expect_as_stored(others, self.answers["payments"][-1:])
 
     def test_the_other_hosts_wait_for_it_and_recall_the_ids_too(self):

@@ -144,7 +144,7 @@ Result<void> SlotLoader::load_unplaced(uint64_t placed, SlotContents& contents) 
     if (slots_[book::slot_in_content(answer.content)]) ids.push_back({form, answer});
   };
   const auto read = place_ids(store_, tables_, records_, {unplaced_.oldest, {placed}}, take);
-  if (!read && read.error().code != Code::past_missing) return read;
+  if (!read && read.error().code != Code::past_missing) return read.error();
   if (!read || count < unplaced_.count) return refuse_unplaced_ids();
   contents.ids.insert(contents.ids.begin(), ids.begin(), ids.end());
   return {};

@@ -28,7 +28,7 @@ constexpr std::chrono::seconds kTimeout{60};
 static_assert(std::is_trivially_copyable_v<PaymentInfo>);
 
 template <class T>
-T must(Result<T> result) {
+T must(Result<T>&& result) {
   if (!result) {
     const Error& error = result.error();
     std::println("position={} {}", error.position, error.message());

@@ -70,7 +70,7 @@ TEST(DiskGrowth, IgnoresDatesInTheFuture) {
 
 TEST(DiskForecasts, AddUpTheFoldersOfOneDisk) {
   const test_support::ScratchDirectory directory;
-  const std::string path = directory.path();
+  const std::string& path = directory.path();
   const auto free_bytes = journal::DirectoryStorage::at(path).find_free_bytes();
   ASSERT_GT(free_bytes, 0u);
   const double fills_in_40_days = static_cast<double>(*free_bytes) / (40 * 86'400);

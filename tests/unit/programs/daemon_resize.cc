@@ -1,5 +1,7 @@
 // Tests that resize() copies a book's whole content to the new file at any size, and that nothing
 // is paid twice.
+#include <ranges>
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -241,9 +243,9 @@ TEST(StoredBook, IsUpgradedWholeOnceItsTwinAccountIsRenamed) {
   EXPECT_EQ(code_of(daemon::upgrade(config, {})), Code::account_exists);
   ASSERT_EQ(must(daemon::upgrade(config, {"5B0E7C1A94D24F3E8A67C20F9BE1D354=twin"})), 7u);
   const Book book = must(Book::observe("older", directory.path()));
-  std::vector<Amount> balances;
-  for (const BookSnapshot all = must(book.snapshot()); const auto& line : all.accounts)
-    balances.push_back(line.available);
+  const auto balances = must(book.snapshot()).accounts |
+                        std::views::transform(&AccountBalance::available) |
+                        std::ranges::to<std::vector>();
   EXPECT_THAT(balances, testing::ElementsAre(-1100, 0, 0, 0, 1100, 0));
   EXPECT_EQ(must(book.find_account(account_id("twin"))).index, 2u);
   // Each of these was paid in another spelling.

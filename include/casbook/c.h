@@ -49,7 +49,7 @@ enum {
   CASBOOK_NOT_SERVED=218, CASBOOK_BOOK_MOVED=219, CASBOOK_FILE_EXISTS=220 };
 enum { CASBOOK_RETRY_NOW, CASBOOK_RETRY_AFTER_CHANGE, CASBOOK_RETRY_NEVER };
 // Levels. CASBOOK_BEST is CASBOOK_DURABLE if the book has a journal, otherwise CASBOOK_MEMORY.
-enum { CASBOOK_BEST, CASBOOK_MEMORY, CASBOOK_QUORUM, CASBOOK_DURABLE };
+enum { CASBOOK_BEST, CASBOOK_MEMORY, CASBOOK_DURABLE = 3 };
 // The sides of a posting, and the TTL of a hold or lease that never expires.
 enum { CASBOOK_DEBIT = 1, CASBOOK_CREDIT, CASBOOK_FOREVER = -1 };
 // An account's minimum is zero, unless it has CASBOOK_HAS_MIN or CASBOOK_NO_MIN.
@@ -76,7 +76,7 @@ typedef struct {
 } casbook_error;
 typedef struct {  // A field that is 0 gets its default from casbook::CreateOptions.
   uint32_t size, mode;
-  uint64_t accounts, payments, window_ms, leases, ledgers, sessions, records, holds;
+  uint64_t accounts, payments, leases, ledgers, sessions, records, holds;
 } casbook_limits;
 typedef struct {
   uint32_t size, flags, code, frozen;  // frozen: 1 debits, 2 credits, 3 both
@@ -90,7 +90,7 @@ typedef struct {
   uint32_t size, flags, code, frozen, scale, closed;
   int64_t min_available, max_available;
   char id[48], ledger[24];
-  char whole_id[136];  // If the ID has over 47 bytes, `id` is empty and the call needs this field.
+  char whole_id[136];  // If the ID has over 47 bytes, `id` is empty.
 } casbook_account_info;
 typedef struct { uint32_t size, unused; int64_t available, held; uint64_t position; } casbook_funds;
 typedef struct {
@@ -202,7 +202,7 @@ void casbook_session_close(casbook_session*);
 // Gets a ledger's number of decimals. Blocks like casbook_find_account(). Errors: ledger_missing.
 int casbook_ledger_scale(casbook_book*, const char* ledger, uint32_t* scale);
 // Gets the handle of an account. In a cluster it blocks for up to 5 s until the account's opening
-// is durable, and a follower that forwards catches up before it reports an account as missing.
+// is durable, and a follower catches up before it reports an account as missing.
 // Errors: account_missing, outcome_unknown.
 int casbook_find_account(casbook_book*, const char* id, casbook_account*);
 // Makes a handle with which to retry a payment whose account is in another group. Such a payment
@@ -217,9 +217,9 @@ int casbook_describe_account(casbook_book*, casbook_account, casbook_account_inf
 // payments that are not durable yet. Errors: account_missing, slot_moved.
 int casbook_balances(casbook_book*, const casbook_account*, uint32_t count, casbook_funds*);
 // Gets the payment or the recorded refusal that has this ID, so check `refusal` after a success.
-// Errors: payment_missing if the ID is not in the book's window.
+// Errors: payment_missing if the book does not have the ID.
 int casbook_lookup(casbook_book*, const char* id, casbook_payment_info*);
-// Gets a hold that is open, or that ended within the book's window. Errors: hold_missing.
+// Gets a hold that is open or has ended. Errors: hold_missing.
 int casbook_lookup_hold(casbook_book*, const char* id, casbook_hold_info*);
 // Lists the accounts that this book serves. Fills up to `capacity` elements, and sets `total` to
 // the number found. The array may be NULL if `capacity` is 0. Errors: overrun (try again).
@@ -294,7 +294,7 @@ int casbook_close_account(casbook_session*, casbook_account);
 int casbook_reopen_account(casbook_session*, casbook_account);
 
 // Executes a payment atomically. It has 2 to 8 postings that balance in each ledger, and up to 4
-// guards. Within the book's window, a retry gets the first receipt or recorded refusal with
+// guards. A retry gets the first receipt or recorded refusal with
 // `replayed` set, and different content under the same ID fails with payment_conflict.
 // Session::pay() lists the refusals. The functions below that take a payment can return them too,
 // and treat its ID, guards, level and timeout in the same way.

@@ -11,6 +11,11 @@ from scene import Process, until
 
 
 class Following(GroupCase):
+    def ask_as_cluster_client(self, host, request):
+        with contextlib.closing(host.gateway.connect()) as wire:
+            wire("CLUSTER SLOTS")
+            return wire(request)
+
     def all_name_the_leader(self) -> bool:
         leader = self.leader()
         host, port = leader.gateway.address
@@ -21,14 +26,14 @@ class Following(GroupCase):
                 return False
             if not re.search(f" {host}:{port}@0 (myself,)?master .* 0-16383\n", nodes):
                 return False
-        return all(ask_once(follower, request) == f"MOVED 12182 {host}:{port}"
+        return all(self.ask_as_cluster_client(follower, request) == f"MOVED 12182 {host}:{port}"
                    for follower in self.hosts if follower is not leader
                    for request in ("SET foo v", "GET foo", "EVAL return 1 foo", "CASBOOK.VOID foo", "CASBOOK.BALANCE foo"))
 
     def test_followers_redirect_and_read_also_after_a_resize(self) -> None:
         for count in (1, 2):
             until(self.all_name_the_leader)
-            position = fields(self.ask_leader(payment(count) + " LEVEL quorum"))["position"]
+            position = fields(self.ask_leader(payment(count)))["position"]
             for host in self.hosts:
                 request = f"CASBOOK.BALANCE alice AFTER {position}"
                 balance = until(lambda: "retry=now" not in str(answer := ask_once(host, request)) and answer)
@@ -49,7 +54,8 @@ class Following(GroupCase):
         leader.kill()
         time.sleep(0.05)
         began = time.monotonic()
-        was_known = str(ask_once(follower, "GET k")).endswith(leader.gateway.endpoint)
+        answer = self.ask_as_cluster_client(follower, "CASBOOK.BALANCE alice TIMEOUT 2000")
+        was_known = str(answer).endswith(leader.gateway.endpoint)
         ask_once(follower, "CLUSTER SLOTS")
         self.assertTrue(not was_known or time.monotonic() - began > 0.6)
 
@@ -59,12 +65,13 @@ class Following(GroupCase):
         payer, locker = leader.gateway.connect(), leader.gateway.connect()
         for host in others:
             host.daemon.pause()
-        payer.send(payment("p") + " LEVEL quorum TIMEOUT 3000")
+        payer.send(payment("p") + " TIMEOUT 3000")
         locker("CASBOOK.LEVEL best TIMEOUT 3000")
         with contextlib.suppress(ConnectionError):
             self.assert_refused(locker("SET k v NX"), "^(CLUSTERDOWN|MOVED)")
         self.assert_refused(payer.read(), "^(CASBOOK outcome_unknown|CLUSTERDOWN|MOVED)")
-        until(lambda: str(ask_once(leader, "GET k")).startswith("CLUSTERDOWN"))
+        until(lambda: not leader.leads())
+        self.assert_refused(ask_once(leader, "CASBOOK.BALANCE alice TIMEOUT 100"), "not_leader|wait_timeout")
         until(lambda: ask_once(leader, "CLUSTER SLOTS")[0][2][0] != leader.gateway.address[0])
         for host in others:
             host.daemon.send_signal(signal.SIGCONT)
@@ -76,7 +83,9 @@ class PaymentsOnce(GroupCase):
     def test_acknowledged_payments_survive_failover_and_the_rest_pay_once(self) -> None:
         leader, count = self.leader(), 2000
         requests = [encode(payment(n)) for n in range(count)]
-        wire = leader.gateway.connect().send_bytes(b"".join(requests[:500]))
+        wire = leader.gateway.connect()
+        wire("CLUSTER SLOTS")  # The requests of other clients would wait for the daemon's return.
+        wire.send_bytes(b"".join(requests[:500]))
         first = [wire.read() for _ in range(100)]
         wire.send_bytes(b"".join(requests[500:1500]))
         leader.daemon.pause()

@@ -1,4 +1,4 @@
-"""With cluster.forward, the gateway of any host serves plain clients."""
+"""The gateway of any host serves plain clients."""
 import contextlib
 import re
 import signal
@@ -18,13 +18,9 @@ TOLERATED_LAG_SECONDS = 1
 class ForwardingHost(Host):
     has_page = True
 
-    def leads(self):
-        return "casbook_leads:1" in str(ask_once(self, "INFO"))
-
 
 class ForwardingCase(GroupCase):
     host_class = ForwardingHost
-    cluster_keys = "forward = true"
 
     def followers(self):
         leader = self.leader()

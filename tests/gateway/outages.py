@@ -108,9 +108,6 @@ class OneHost(BookCase):
         self.host.start()
         self.assertEqual((self.redis("GET k"), self.available("alice")), (None, "0.00"))
 
-    def test_a_level_that_no_daemon_gives_is_refused_at_once(self):
-        self.assert_refused(self.redis(payment("p") + " LEVEL quorum TIMEOUT 600000"), "level_unavailable")
-
 
 class SmallRingHost(Host):
     arena_limits = {**Host.arena_limits, "records": 256}
@@ -217,7 +214,7 @@ class AnyHost(ForwardingCase):
             pass
         *runs, hasty = (gateway.connect() for _ in range(7))
         for wire in *runs, hasty:
-            wire("CASBOOK.IDENTITY")  # `apply` begins with this.
+            wire("CASBOOK.IDENTITY 1")  # `apply` begins with this.
         hasty.send(payment("early") + " TIMEOUT 300").send(payment("late", payer="alice", payee="shop") + " TIMEOUT 60000")
         self.assert_refused(hasty.read(), "backpressure|outcome_unknown")
         self.assert_refused(hasty.read(), "outcome_unknown")
@@ -232,8 +229,7 @@ class AnyHost(ForwardingCase):
 
 
 class GrowingHost(ForwardingHost):
-    arena_limits = {**Host.arena_limits, "window": "forever", "memory_max": "1GiB", "accounts": 16, "holds": 1000,
-                    "leases": 8}
+    arena_limits = {**Host.arena_limits, "memory_max": "1GiB", "accounts": 16, "holds": 1000, "leases": 8}
 
 
 class GrowingCluster(ForwardingCase):
@@ -281,11 +277,12 @@ class GrowingCluster(ForwardingCase):
         self.assertEqual(fields(redis("CASBOOK.BALANCE alice"))["available"], "4.00")
 
 
-class WithoutForwarding(GroupCase):
-    def test_the_unix_socket_of_a_follower_names_the_leader(self):
+class UnixSocket(GroupCase):
+    def test_the_unix_socket_of_a_follower_forwards(self):
         follower = self.hosts.follower()
         path = follower.shm / "only.sock"
         Process(self, follower.program, "gateway", follower.config, "--listen", "none",
                 "--socket", path).expect("gateway_ready")
         redis = self.connect(str(path))
-        until(lambda: f"node {self.leader().node} leads" in str(redis("GET k")), lambda: redis("GET k"))
+        until(lambda: redis("SET k v") == "OK")
+        self.assertEqual(self.ask_leader("MGET k"), ["v"])

@@ -1,5 +1,4 @@
 """`casbook apply` with a gateway's URL."""
-import fcntl
 import itertools
 import json
 import re
@@ -7,7 +6,7 @@ import shutil
 import signal
 from typing import Any
 
-from cases import CASBOOK, BookCase, Case, Gateway, Host
+from cases import CASBOOK, BookCase, Case, Host
 from doubts import confirming_options, has_doubts
 from groups import ClusterCase
 from payment_files import HEADER, Transfer, batch, message
@@ -210,21 +209,13 @@ class Messages(ApplyCase):
         self.redis(f"CASBOOK.UNLOCK {LEASE} another")
         self.assertEqual([run.wait(60) for run in runs], [0, 0])
         self.assertEqual((self.available("alice"), self.redis("EXISTS", LEASE)), ("100.00", 0))
-        with (self.host.shm / "casbook.b").open("r+b") as arena:
-            fcntl.lockf(arena, fcntl.LOCK_EX, 1, 1 << 62)  # as a run of release 0.3 does
-            self.assertEqual(self.redis("CASBOOK.APPLYING RECORDED"), 1)
-            path = self.write(message("N", batch([SHOP])))
-            runs = [Process(self, CASBOOK, "apply", *book, path) for book in books]
-            until(lambda: any("waiting for another" in run.said() for run in runs))
-            self.assertEqual(self.available("shop"), "0.00")
-        self.assertEqual(([run.wait(60) for run in runs], self.redis("CASBOOK.APPLYING RECORDED")), ([0, 0], 0))
 
     def test_files_that_were_paid_without_a_record_are_recognised(self) -> None:
         self.counts(self.write(message("first", batch([SHOP]))), self.host)
         blind = url_of(self.gateway, user="blind")
         confirm(f"apply B {self.write(message('M', batch([ALICE])))}", blind, 0, "cannot use the record")
         self.assertEqual(self.counts(self.write(message("M", batch([ALICE], "C"))), self.url), (0, 1))
-        self.assertEqual(self.redis("CASBOOK.APPLYING LEVEL best"), 0)  # as a command of release 0.3 asks
+        self.redis("CASBOOK.FILEWRITE", "3", "0", "\0" * 88)  # the mark that a command of release 0.3 has left in a book
         casbook("pay B --id N/B/1 --debit bank=100 --credit alice=100 --reference Invoice", self.url, 0)
         self.assertEqual(self.counts(self.write(message("N", batch([ALICE], "C"))), self.host), (0, 1))
 
@@ -264,52 +255,42 @@ class Messages(ApplyCase):
         self.assert_refused(self.redis("CASBOOK.FILEWRITE 9 0 x"), "blocks of 88 bytes")
 
 
-class ForgetfulHost(Host):
-    arena_limits = {**Host.arena_limits, "payments": 1000, "window": "1s"}
+class SmallHost(Host):
+    arena_limits = {**Host.arena_limits, "payments": 1000}
 
 
-def pay_until_forgotten(gateway: Gateway, name: str, payer: str, payee: str) -> None:
-    wire, numbers = gateway.connect(), itertools.count()
+def pay_until_spilled(host, payer, payee):
+    """Pays until the earlier IDs are on disk, and other IDs have taken their places in the table."""
+    wire, numbers = host.gateway.connect(), itertools.count()
 
-    def is_forgotten() -> bool:
-        wire("CASBOOK.PAYBATCH EUR 20 " + " ".join(f"x{next(numbers)} {payer} {payee} 1" for _ in range(20)))
-        return wire("CASBOOK.USED", name) == [0]
+    def is_spilled():
+        for _ in range(25):
+            wire("CASBOOK.PAYBATCH EUR 20 " + " ".join(f"x{next(numbers)} {payer} {payee} 1" for _ in range(20)))
+        return next(numbers) > 5000 and any(host.journal.glob("ids/*.ids"))
 
-    until(is_forgotten)
+    until(is_spilled)
 
 
 class OldPayments(Case):
-    def test_rows_that_were_paid_before_the_window_refuse_the_file(self) -> None:
-        host = ForgetfulHost(self).start()
+    def test_a_row_whose_id_is_on_disk_is_replayed(self) -> None:
+        host = SmallHost(self).start()
         host.open_accounts()
-        gateway = start_with_users(host)
-        url, path = url_of(gateway), self.folder / "rows"
+        url, path = url_of(start_with_users(host)), self.folder / "rows"
         path.write_text(HEADER + "\nold,bank,alice,5,EUR\n")
         casbook(f"apply B {path}", url, 0)
-        pay_until_forgotten(gateway, "old", "bank", "shop")
+        pay_until_spilled(host, "bank", "shop")
         path.write_text(HEADER + "\nold,bank,alice,5,EUR\nnew,bank,alice,1,EUR\n")
-        self.assertRegex(casbook(f"apply B {path}", url, 2).stderr, 'payment "old" was paid at .* 1 of the 2 rows')
-        self.assertIn("--paid-before pay", casbook(f"apply B {path}", url_of(gateway, user="blind"), 3).stderr)
+        summary = ask(f"apply B {path}", url, 0)
+        self.assertEqual((summary["executed"], summary["replayed"]), (1, 1))
         self.assertEqual(ask("payment show B old", url)["outcome"], "executed")
-        until(lambda: ask(f"apply B {path} --paid-before skip", url, 1)["reasons"] == {"payment_too_old": 1})
         self.assertEqual(ask("balance B alice", url)["available"], "6.00")
-
-
-class LateRetries(Case):
-    def test_a_payment_in_doubt_is_not_sent_again_after_half_the_window(self) -> None:
-        host = ForgetfulHost(self).start()
-        host.open_accounts()
-        url = url_of(start_with_users(host))
-        host.daemon.end(signal.SIGKILL)
-        refused = casbook("pay B --id late --debit bank --credit alice --amount 1 --timeout 50s", url, 4)
-        self.assertIn("half the book's window", refused.stderr)
 
 
 class AcrossGroups(ClusterCase):
     def apply(self, text: str, book: Any) -> Any:
         path = self.folder / "rows"
         path.write_text(text)
-        summary = ask(f"apply B {path} --processes 1", book, 0)
+        summary = ask(f"apply B {path}", book, 0)
         return summary["executed"], summary["replayed"]
 
     def test_one_process_spends_money_only_after_an_earlier_row_has_credited_it(self) -> None:
@@ -391,17 +372,15 @@ class RecentCrossings(ClusterCase):
 
 
 class OldCrossings(ClusterCase):
-    host_class = ForgetfulHost
+    host_class = SmallHost
 
-    def test_a_row_that_was_paid_across_groups_before_the_window_refuses_the_file(self) -> None:
+    def test_a_row_that_was_paid_across_groups_is_replayed_from_disk(self) -> None:
         self.found()
         url, path = url_of(self.one.gateway), self.folder / "rows"
         path.write_text(HEADER + "\nold,bank,alice,5,EUR\n")
         casbook(f"apply B {path}", url, 0)
-        pay_until_forgotten(self.two.gateway, "old", "bank", "bob")
-        self.assertIn("--paid-before pay", casbook(f"apply B {path}", url, 2).stderr)
-        casbook("pay B --id old --debit shop --credit bob --amount 1", url, 0)  # The other group now has the ID.
-        self.assertIn("--paid-before pay", casbook(f"apply B {path}", url, 2).stderr)
+        pay_until_spilled(self.two, "bank", "bob")
+        self.assertEqual(ask(f"apply B {path}", url, 0)["replayed"], 1)
         self.assertEqual(ask("balance B alice", url)["available"], "5.00")
 
     def test_a_sale_with_a_fee_is_recognised_by_url_and_on_the_host(self) -> None:
@@ -409,8 +388,8 @@ class OldCrossings(ClusterCase):
         url, path = url_of(self.one.gateway), self.folder / "rows"
         path.write_text(HEADER + ",postings\nold,bank,,5,EUR,3\nold,,alice,4,EUR,3\nold,,bob,1,EUR,3\n")
         casbook(f"apply B {path}", url, 0)
-        pay_until_forgotten(self.two.gateway, "old", "bank", "bob")
+        pay_until_spilled(self.two, "bank", "bob")
         self.groups("apply --drain 1")
         for book in url, self.two:
-            self.assertIn("--paid-before pay", casbook(f"apply B {path}", book, 2).stderr)
+            self.assertEqual(ask(f"apply B {path}", book, 0)["executed"], 0)
         self.assertEqual(ask("balance B alice", url)["available"], "4.00")

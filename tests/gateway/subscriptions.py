@@ -7,7 +7,7 @@ from cases import BookCase, Case, GroupCase, Host, payment
 from harness.wire import encode, fields
 from scene import until
 
-from casbook import Book, Payment
+from casbook import Transfer
 
 
 def read_page(reply):
@@ -36,8 +36,8 @@ class OneHost(BookCase):
     def test_follow_delivers_executed_payments_and_never_splits_a_list(self):
         self.redis(payment("paid"))
         self.redis(payment("refused", "9", "alice", "bank"))
-        with Book.attach("b", self.host.shm) as book:
-            book.pay_linked([Payment(id).debit("bank", 1).credit("shop", 1) for id in ("one", "two")])
+        with self.host.open_client() as client:
+            client.pay_linked([Transfer(id, "EUR").debit("bank", 1).credit("shop", 1) for id in ("one", "two")])
         self.redis("CASBOOK.HOLD held EUR DEBIT bank 5 TTL forever")
         self.redis("CASBOOK.CAPTURE taken EUR OF held DEBIT bank 5 CREDIT alice 5")
         self.redis("CASBOOK.REFUND back EUR OF taken")
@@ -88,14 +88,13 @@ class OneHost(BookCase):
 
 
 class OldRecords(Case):
-    def serve(self, archive):
+    def serve(self):
         host = Host(self)
-        host.configure_table("journal", archive=archive)
         host.start().open_accounts()
         return host, host.start_gateway().connect()
 
     def test_a_cursor_outlasts_the_ring_a_resize_and_a_reboot_but_not_a_restore(self):
-        host, redis = self.serve(archive=True)
+        host, redis = self.serve()
         ids = [f"p{n}" for n in range(12000)]
         pay_many(redis, ids[:10])
         early, _ = follow(redis, 0, 10)
@@ -119,10 +118,9 @@ class OldRecords(Case):
         self.assertEqual(follow(redis, early, 1, "COUNT 1")[1], ["p10"])
 
     def test_a_gap_is_an_error(self):
-        host, redis = self.serve(archive=False)
+        host, redis = self.serve()
         pay_many(redis, ["lost"])
-        host.daemon.stop()
-        host.casbook("resize b --payments 30000 --drop-history")
+        host.lose_history()
         host.start()
         until(lambda: isinstance(redis(payment("kept")), list))
         self.assert_refused(redis("CASBOOK.FOLLOW 0"), "past_missing")

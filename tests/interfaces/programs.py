@@ -13,10 +13,11 @@ from harness.wire import Refusal
 from scene import PATIENCE
 
 import interfaces as syntax
+from drivers import Failed
 from expectations import LINE_FACTS, Facts, columns
 from hosts import OpenServer
 from interfaces import Call, minor_units, moved_in, signed
-from libraries import Client, Failed, reading
+from libraries import Client, reading
 from model import EXECUTED, Funds, Hold
 
 
@@ -218,7 +219,7 @@ class Apply(Program):
         with file.open("w", encoding="utf-8") as out:
             csv.writer(out).writerows([[*syntax.Apply.COLUMNS.split(), "link_id"], *rows])
         os.utime(file, (0, 0))  # apply waits for more rows in a file that was just written
-        status, (summary,) = self.run("apply", f"{file} --rejects {rejects} --paid-before pay {options}")
+        status, (summary,) = self.run("apply", f"{file} --rejects {rejects} {options}")
         self.last = rows, self.last
         if status == 0:
             assert sorted((summary[executed], summary[replayed])) == [0, len(rows)], self.last

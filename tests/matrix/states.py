@@ -33,10 +33,6 @@ class State:
         self.trial.open_account(account, min_available)
         return account
 
-    def has_current_format(self) -> bool:
-        hosts = self.trial.deployment.leaders().values()
-        return all(host.ask(f"status {host.book}")[0]["format"] >= 9 for host in hosts)
-
     def new_id(self, name: str) -> str:
         return f"{name}-r{self.trial.round}"
 
@@ -95,8 +91,6 @@ class LongIds(State):
     name = "long-ids"
 
     def grow(self) -> None:
-        if not self.has_current_format():
-            return
         customer, shop = self.account("customer"), self.account("shop")
         placed = [id for id, hold in self.trial.model.holds.items() if hold.account == customer and hold.state == "open"]
         for hold in placed[:1]:
@@ -120,12 +114,11 @@ class Users(State):
     name = "users"
 
     def grow(self) -> None:
-        if self.has_current_format():
-            request = Request("payment", self.new_id("remote"), transfer(self.account("bank"), self.account("shop"), 7))
-            self.trial.send(request, self.trial.interfaces["gateway"]).is_resent_if_lost = False
+        request = Request("payment", self.new_id("remote"), transfer(self.account("bank"), self.account("shop"), 7))
+        self.trial.send(request, self.trial.interfaces["gateway"]).is_resent_if_lost = False
 
     def check(self) -> None:
-        entries = [entry for entry in self.entries("payment") if self.trial.model.has_record(entry) and not entry.has_moved]
+        entries = [entry for entry in self.entries("payment") if not entry.has_moved]
         for entry in entries[:1] + entries[1:][-1:]:
             for interface in self.trial.interfaces_with("user"):
                 self.trial.expect(interface, f"the user of {entry.request.id}",
@@ -203,8 +196,6 @@ class Stays(State):
     name = "stays"
 
     def grow(self) -> None:
-        if not self.has_current_format():
-            return
         bank, guest, hotel = self.account("bank"), self.account("guest", min_available=0), self.account("hotel")
         wallet = self.account("wallet", min_available=0)
         self._reopen(wallet)
@@ -232,9 +223,9 @@ class Stays(State):
         self.trial.model.closed.discard(account)
 
     def check(self) -> None:
-        package = self.trial.interfaces["package"]
+        session = self.trial.interfaces["session"]
         for account in self.trial.model.closed:
-            self.trial.expect(package, f"whether {account} is closed", lambda: package.is_closed(account), True)
+            self.trial.expect(session, f"whether {account} is closed", lambda: session.is_closed(account), True)
         for part in self.entries("capture")[-1:]:
             (guest, _), (hotel, _) = part.postings
             rest = self.trial.model.holds[part.request.related].held
@@ -279,9 +270,8 @@ class Refunds(State):
                 self.trial.probe(excess)
             if sale.lookup:
                 self.trial.probe(dataclasses.replace(excess, lookup=sale.lookup))
-            if self.trial.model.has_record(sale):
-                self.trial.expect(command, f"refunded of {sale.request.id}",
-                                  lambda: command.refunded(sale.request.id, payer), sale.refunded)
+            self.trial.expect(command, f"refunded of {sale.request.id}",
+                              lambda: command.refunded(sale.request.id, payer), sale.refunded)
         for sale in self.sales:
             if not self.trial.model.has_entry(sale.serial):
                 (payer, _), (payee, _) = sale.postings
@@ -312,7 +302,7 @@ class Leases(State):
             self._note_grant("brief", self.trial.steadily(self._take_brief_lease))
 
     def _take_brief_lease(self) -> Token:
-        token = self.trial.interfaces["package"].try_lease("brief")
+        token = self.trial.interfaces["session"].try_lease("brief")
         assert isinstance(token, Token), token
         return token
 
@@ -337,13 +327,13 @@ class Leases(State):
             self.trial.model.leases[lease] = token
 
     def check(self) -> None:
-        package = self.trial.interfaces["package"]
+        session = self.trial.interfaces["session"]
         for lease, token in self.trial.model.leases.items():
             for interface in self.trial.interfaces_with("token"):
                 # Only the gateway shows the epoch.
                 expected = token if interface.name == "gateway" else token._replace(epoch=0)
                 self.trial.expect(interface, f"the token of {lease}", lambda: interface.token(lease), expected)
-            self.trial.expect(package, f"a second holder of {lease}", lambda: package.try_lease(lease), "lease_held")
+            self.trial.expect(session, f"a second holder of {lease}", lambda: session.try_lease(lease), "lease_held")
         for lease in self._usable():
             current = self.trial.model.leases.get(lease)
             for stale in [token for token in self.tokens.get(lease, []) if token != current][-3:]:

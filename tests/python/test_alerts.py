@@ -6,11 +6,11 @@ import shutil
 from pathlib import Path
 
 from recorded_metrics import RULES, Recording, read_metric
-from scene import (BUILD, LARGE_PAYMENT, Etcd, Group, Host, Scene, flip_bit, issue_certificate, main, need,
-                   open_accounts, pay_from_flipped_balance, payment, run, until)
+from scene import (BUILD, LARGE_PAYMENT, Etcd, Group, Host, Scene, find_obstacle, flip_bit, issue_certificate, main,
+                   need, open_accounts, pay_from_flipped_balance, payment, run, until)
 from terms import skip_to_term
 
-from casbook import Book, Level, Payment, Refused
+from casbook import Transfer, Unresolved
 
 
 class AlertScene(Scene):
@@ -27,13 +27,12 @@ class AlertScene(Scene):
 
     def pay_many(self, host, count):
         """Returns the code of the first refusal, or None."""
-        with Book.attach("till", host.shm) as book:
+        with host.open_client("memory", timeout=0.2) as client:
             try:
                 for id in itertools.islice(self.ids, count):
-                    order = Payment(str(id), reference="x" * 140).debit("bank", 1).credit("bob", 1)
-                    book.pay(order, level=Level.MEMORY)
-            except Refused as refusal:
-                return refusal.code
+                    client.pay(Transfer(str(id), "EUR").describe("x" * 140).debit("bank", 1).credit("bob", 1))
+            except Unresolved as refusal:
+                return find_obstacle(refusal)
         return None
 
 
@@ -79,7 +78,9 @@ class SingleHost(AlertScene):
         recording.expect_alert("CasbookSubscriberLagging", follower="auditor")
 
     def test_a_full_table(self):
-        host = self.served_host()
+        host = Host(self)
+        host.configure_table("arena", memory_max="1MiB")
+        open_accounts(host.start())
         recording = self.record_sound(host)
         host.run("ledger open till USD --scale 2")
         recording.record(6)
@@ -87,17 +88,6 @@ class SingleHost(AlertScene):
         self.assertIn("book_full", host.run("ledger open till CHF --scale 2", None).stderr)
         recording.record()
         recording.expect_alert("CasbookFull", reason="book_full")
-
-    def test_a_rate_that_the_window_cannot_sustain(self):
-        host = self.served_host()
-        recording = self.record_sound(host)
-
-        def pay_and_look():
-            self.pay_many(host, 100)
-            return 0 < recording.read("casbook_payment_window_full_seconds") < 3600
-
-        recording.record(11, when=pay_and_look)
-        recording.expect_alert("CasbookWindowFullSoon", book="till")
 
     def test_a_wrong_clock(self):
         host = self.served_host()
@@ -120,6 +110,16 @@ class SingleHost(AlertScene):
         recording.record(6, when=lambda: recording.read('casbook_trouble{name="certificate_expiring"'))
         recording.expect_alert("CasbookCertificateExpiring", gateway=gateway.endpoint)
         recording.expect_nothing('ALERTS{name="certificate_expiring"}')
+
+    def test_a_disk_that_fills(self):
+        host = self.served_host()
+        recording = self.record_sound(host)
+        self.assertEqual(recording.read("casbook_disk_full_seconds"), 365 * 86400)
+        # A forecast needs a day of history, so this lowers the daemon's own series.
+        page = {series: str(29 * 86400) if series.startswith("casbook_disk_full_seconds") else value
+                for series, value in recording.pages[host.address].items()}
+        recording.add_minutes({host.address: page}, 16)
+        recording.expect_alert("CasbookDiskFilling", book="till")
 
     def test_a_full_disk(self):
         if self.ran_in_namespaces():
@@ -195,14 +195,6 @@ class Cluster(AlertScene):
         recording.expect_alert("CasbookNoLeader", cluster_id="west")
         recording.expect_nothing('ALERTS{alertname="CasbookNoLeader",cluster_id!="west"}')
 
-        # During an upgrade, the leader of the sound cluster may be of a release that does not name its cluster.
-        leader, = (host for host in east if recording.read("casbook_cluster_leads", host))
-        recording.drop("casbook_group_info", leader)
-        recording.expect_nothing('ALERTS{alertname="CasbookNoLeader",cluster_id="east"}')
-        # If no host names its cluster, the alert still fires for a book without any leader.
-        recording.drop("casbook_group_info", *west)
-        recording.drop("casbook_cluster_leads", *east)
-        recording.expect_alert("CasbookNoLeader", book="till", cluster_id="")
 
     def test_one_of_two_groups_with_the_same_cluster_id_loses_its_majority(self):
         need("etcd")
@@ -266,7 +258,7 @@ class Cluster(AlertScene):
         recording.expect_alert("CasbookSlowDisk", instance=slow.address)
 
     def test_a_bit_that_flips_in_the_memory_of_the_leader(self):
-        group = self.served_group()
+        group = self.served_group(cluster_keys="rebuild_diverged = false")
         group.run(LARGE_PAYMENT)
         recording = self.record_sound(*group)
         pay_from_flipped_balance(group)
@@ -274,7 +266,7 @@ class Cluster(AlertScene):
         recording.expect_alert("CasbookDiverged", book="till")
 
     def test_a_flipped_bit_that_is_repaired_between_two_scrapes(self):
-        group = self.served_group(cluster_keys="rebuild_diverged = true")
+        group = self.served_group()
         group.run(LARGE_PAYMENT)
         recording = self.record_sound(*group)
         victim = group.follower()

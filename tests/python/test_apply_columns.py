@@ -6,7 +6,7 @@ import select
 import subprocess
 
 from payment_files import HEADER, FileScene, proposed_words
-from scene import PATIENCE, main, run
+from scene import PATIENCE, main, read_extents, run
 from small_table import SmallHost
 
 UNREAD = "neither read nor ignored"
@@ -137,8 +137,8 @@ class Records(FileScene):
             self.assertEqual(self.apply_path(f"{name}.report").counts(), (1, 0))
         self.assertEqual(self.apply(table, *options, "--batch", "march").counts(), (0, 2))
         self.assertEqual(self.received(), {"alice": 2, "late": 4})
-        stored = b"".join(path.read_bytes() for path in (self.host.shm / "casbook.till", *self.host.journal.rglob("*"))
-                          if path.is_file())
+        stored = b"".join(data for path in (self.host.shm / "casbook.till", *self.host.journal.rglob("*"))
+                          if path.is_file() for data in read_extents(path).values())
         self.assertEqual((b"Kept too" in stored, b"secret" in stored), (True, False))
 
     def test_an_ignored_date_does_not_change_the_ids_of_a_batch(self):
@@ -172,10 +172,10 @@ class Templates(FileScene):
     def test_nothing_switches_the_rules_off(self):
         content = rows("Name", "Ann")
         (self.folder / "saved").write_text('{"strict": true}')
-        self.expect_refused(content, UNREAD, "--strict", "--template", "saved")
+        self.expect_refused(content, UNREAD, "--template", "saved")
         for option in "--strict=false", "--skip-message-check":
             self.assertEqual(self.command("apply", "till", self.file, "--ignore-column", "Name", option).returncode, 2)
-        self.assertEqual(self.confirm(content, "--strict", "--template", "saved").counts(), (1, 0))
+        self.assertEqual(self.confirm(content, "--template", "saved").counts(), (1, 0))
 
     def test_a_wrong_template_names_its_fault(self):
         for text, reason in (("[1]", "a JSON object"), ('{"batch": "a"}', '"batch"'), ('{"dates": "ydm"}', "dmy or mdy"),

@@ -1,16 +1,15 @@
 """An arena in a directory on a disk is trusted only until the host reboots."""
 import struct
 
-from scene import Group, Host, Scene, main, open_accounts, payment, run, until
+from scene import Group, Host, Scene, find_offsets, main, open_accounts, payment, read_extents, run, until
 
-import casbook
-from casbook import Book, Payment
+from casbook import Transfer
 
 BOOT_STAMP = 480
 
 
 class DiskHost(Host):
-    arena_limits = {"accounts": 16, "payments": 200, "ledgers": 2, "sessions": 8, "records": 256, "window": "forever"}
+    arena_limits = {"accounts": 16, "payments": 200, "ledgers": 2, "sessions": 8, "records": 256}
 
     def __init__(self, scene, node=0):
         super().__init__(scene, node)
@@ -30,16 +29,17 @@ class DiskHost(Host):
     def cut_power(self, old_balance=0, new_balance=0):
         """Leaves an arena of another boot, in which a balance was not written back."""
         self.daemon.end()
-        image = self.arena.read_bytes()
-        at = image.rindex(struct.pack("<q", new_balance))
-        self.arena.write_bytes(image[:at] + struct.pack("<q", old_balance) + image[at + 8:])
+        if old_balance != new_balance:
+            with self.arena.open("r+b") as file:
+                file.seek(find_offsets(self.arena, struct.pack("<q", new_balance))[-1])
+                file.write(struct.pack("<q", old_balance))
         self.set_stamp(1)
 
     def pay_all(self, count):
         """Returns how many of the payments were new."""
-        with Book.attach("till", self.shm) as book:
-            orders = [Payment(f"order-{n}").debit("bank", 1001).credit("alice", 1001) for n in range(count)]
-            return sum(not casbook.retrying(lambda: book.pay(order)).replayed for order in orders)
+        with self.open_client() as client:
+            orders = [Transfer(f"order-{n}", "EUR").debit("bank", 1001).credit("alice", 1001) for n in range(count)]
+            return sum(not client.pay(order).replayed for order in orders)
 
     def balance(self):
         return self.ask("balance till alice", None)[0].get("available")
@@ -84,10 +84,10 @@ class ArenaOnDisk(Scene):
     def test_it_is_not_replaced_without_its_journal(self):
         host = self.serve()
         host.cut_power()
-        image = host.arena.read_bytes()
+        image = read_extents(host.arena)
         host.journal.rename(host.folder / "unmounted")
         self.assertIn("Check journal.directory", host.run(f"serve {host.config}", 3).stderr)
-        self.assertTrue(host.arena.read_bytes() == image)
+        self.assertTrue(read_extents(host.arena) == image)
 
     def test_a_follower_rebuilds_it(self):
         group = Group(DiskHost(self, node) for node in (1, 2, 3))

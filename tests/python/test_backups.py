@@ -7,9 +7,7 @@ from pathlib import Path
 
 from mishaps import note_time
 from scene import BUILD, Group, Host, Scene, flip_bit_at, main, need, open_accounts, payment, run, until
-from small_table import TABLE, SmallHost, patiently, sale
-
-from casbook import Book, Level
+from small_table import TABLE, SmallHost, pay_sales, sale
 
 
 def stamp_files(directory: Path) -> dict[Path, int]:
@@ -22,16 +20,14 @@ class Backups(Scene):
         self.backup = self.folder / "backup"
         self.paid = 0
 
-    def serve(self, archive: bool = True) -> Host:
-        host: Host = SmallHost(self, archive=archive).start()
+    def serve(self) -> Host:
+        host: Host = SmallHost(self).start()
         open_accounts(host)
         return host
 
     def pay(self, host: Host, count: int) -> None:
-        with Book.attach("till", host.shm) as book:
-            for left in reversed(range(count)):
-                patiently(lambda: book.pay(sale(self.paid), level=Level.MEMORY if left else Level.BEST, timeout=30))
-                self.paid += 1
+        pay_sales(host, range(self.paid, self.paid + count))
+        self.paid += count
 
     def note_moment(self) -> tuple[str, int]:
         """Returns the option that restores the present, and the number of payments so far."""
@@ -39,14 +35,14 @@ class Backups(Scene):
 
     def expect_payments(self, host: Host, count: int) -> None:
         """The book must remember the IDs of exactly the first `count` payments."""
-        with Book.attach("till", host.shm) as book:
-            self.assertEqual(book.balance("alice").available, count)
+        with host.open_client("memory") as client:
+            self.assertEqual(client.read_account("alice").available, count)
             for n in *range(0, count, 7), *range(count - 10, count + 10):
-                self.assertEqual(patiently(lambda: book.pay(sale(n), level=Level.MEMORY)).replayed, n < count, n)
+                self.assertEqual(client.pay(sale(n)).replayed, n < count, n)
 
     def expect_restored(self, source: Path, options: str = "", count: int | None = None) -> str:
         """Returns the warnings."""
-        copy = SmallHost(self, archive=False)
+        copy = SmallHost(self)
         warnings: str = copy.run(f"restore {source} --dir {copy.journal} {options}").stderr
         copy.run(f"journal verify {copy.journal}", None if warnings else 0)
         self.expect_payments(copy.start(), self.paid if count is None else count)
@@ -143,9 +139,9 @@ class Backups(Scene):
         refusal = host.run(f"restore {host.journal} --dir {self.folder}/new {moments[0][0]}", 2)
         self.assertIn("before the resize", refusal.stderr)
 
-    def test_a_journal_without_an_archive_restores_to_times_across_resizes(self) -> None:
-        host = self.serve(archive=False)
-        host.run("resize till --accounts 2500 --drop-history")
+    def test_a_journal_restores_to_times_across_resizes(self) -> None:
+        host = self.serve()
+        host.run("resize till --accounts 2500")
         for _ in range(2):
             self.pay(host, TABLE)
             host.run("checkpoint till")
@@ -185,7 +181,7 @@ class Backups(Scene):
             position = int(host.ask("status till")[0]["position"])
             until(lambda: int(host.ask(f"backup --verify {self.backup}")[0]["position"]) >= position, following.said)
 
-        host = self.serve(archive=False)
+        host = self.serve()
         following = host.spawn(f"backup till {self.backup} --follow --interval 5ms")
         following.await_words("position")
         self.assertIn("another backup", host.run(f"backup till {self.backup}", 2).stderr)
@@ -221,7 +217,7 @@ class Backups(Scene):
         self.expect_restored(self.backup)
 
     def test_a_stopped_book_is_backed_up_with_or_without_its_memory(self) -> None:
-        host = self.serve(archive=False)
+        host = self.serve()
         self.pay(host, 2 * TABLE)
         host.run(f"backup till {self.backup} --journal {host.journal}", 3)
         host.daemon.end()
@@ -278,8 +274,8 @@ class Backups(Scene):
                        BUILD / "casbook", "restore", self.backup, "--replace", host.config, "--drop-after", "0",
                        env=host.env, code=None)
             self.assertIn(done.returncode, (0, -9), done.stderr)
-            with Book.attach("till", host.start().shm) as book:
-                self.assertEqual(book.balance("alice").available, self.paid if done.returncode else 30)
+            with host.start().open_client() as client:
+                self.assertEqual(client.read_account("alice").available, self.paid if done.returncode else 30)
             return bool(done.returncode)
 
         self.assertTrue(is_killed_at("renameat2", 1))

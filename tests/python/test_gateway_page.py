@@ -2,10 +2,10 @@
 import re
 
 from manual import read_blocks, read_rows
+from named_hosts import NamedHosts
 from reference import expect_generated
 from scene import BUILD, ROOT, Group, Host, Scene, main, run, until, write_secret
 
-from harness.addresses import GATEWAY_PORT
 from harness.wire import Refusal, Wire
 
 GUIDE = "engine/docs/gateway.md"
@@ -18,7 +18,7 @@ EXAMPLES = {"ledger": "EUR", "account": "bank", "postings": "DEBIT bank 1 CREDIT
             "ms": "60000", "seconds": "1", "start": "0", "end": "1", "numkeys": "0", "script": "return(1)",
             "count": "1", "debit": "bank", "credit": "alice", "level": "best", "scale": "2", "cursor": "now",
             "series": "3", "index": "1", "bytes": "\0" * 88, "tag": "1", "command": "CANCEL",
-            "limit": "0", "numbers": "1", "which": "no", "n": "999", "position": str(1 << 48 | 1), "...": ""}
+            "protocol": "1", "limit": "0", "numbers": "1", "which": "no", "n": "999", "position": str(1 << 48 | 1), "...": ""}
 
 
 def list_quoted(cell):
@@ -116,8 +116,10 @@ class Tables(Scene):
         self.assertGreater(compared, 10)
 
 
-class Redirects(Scene):
+class Redirects(NamedHosts):
     def test_a_follower_names_the_leader_as_peers_does(self):
+        if self.ran_in_namespaces():
+            return
         (example,) = [block.text for block in read_blocks(GUIDE) if block.language == "toml"]
         users = self.folder / "users"
         password = run(BUILD / "casbook", "gateway", "--hash-password", input="secret").stdout.strip()
@@ -125,18 +127,23 @@ class Redirects(Scene):
         example = example.replace("127.0.0.1:7379", "127.0.0.1:0").replace("/etc/casbook/shop.users", str(users))
         cluster = Group(Host(self, node) for node in (1, 2, 3))
         cluster.configure()
+        # A follower redirects its clients only if the leader's gateway answers under its name.
+        self.use_names()
+        self.set_names({f"pay-{host.node}.example": host.address for host in cluster})
         for host in cluster:
-            host.configure(example.replace("10.0.0.1:7379", host.gateway_endpoint))
+            host.configure(example.replace("10.0.0.1", host.address))
             host.start()
         wires = {}
         for host in cluster:
             host.start_gateway()
-            wires[host] = Wire((host.address, GATEWAY_PORT))
+            wires[host] = Wire((host.address, 7379))
             self.addCleanup(wires[host].close)
             self.assertEqual(wires[host]("AUTH secret"), "OK")
 
         def followers_redirect():
             leader = cluster.leader()
+            for wire in wires.values():
+                wire("CLUSTER SLOTS")  # Other clients are served by forwarding.
             replies = {wires[host]("GET foo") for host in cluster if host is not leader}
             return replies == {f"MOVED 12182 pay-{leader.node}.example:7379"}
 

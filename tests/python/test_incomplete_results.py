@@ -2,7 +2,7 @@
 from client_scene import ClientScene, top_up
 from scene import Host, main, mark_time, open_accounts
 
-from casbook import Book, Payment
+from casbook import Transfer
 
 
 class Incomplete(ClientScene):
@@ -11,10 +11,8 @@ class Incomplete(ClientScene):
     def test_nothing_is_listed_across_a_gap(self):
         host = self.host
         self.client.pay(top_up("old"))
-        for _ in range(2):  # Each round takes a checkpoint, empties the ring and begins a segment.
-            host.daemon.stop()
-            host.clear_shm()
-            host.start()
+        host.lose_history()
+        host.start()
         self.client.pay(top_up("border"))
         after = mark_time()
         self.client.open_account("carol", "EUR")
@@ -32,8 +30,8 @@ class Incomplete(ClientScene):
         host = Host(self)
         host.run("create till --accounts 16 --payments 50000 --records 64")
         open_accounts(host)
-        with Book.attach("till", host.shm) as book:
-            receipts = [book.pay(Payment(n).debit("bank", 1).credit("alice", 1)) for n in range(1, 20001)]
+        with host.open_client("memory") as client:
+            receipts = [client.pay(Transfer(n, "EUR").debit("bank", 1).credit("alice", 1)) for n in range(1, 20001)]
         done = host.run("log till --csv", 1)
         self.assertEqual((done.stdout, "payment search" in done.stderr), ("", True))
         self.assertEqual(len(host.run(f"log till --csv --from {receipts[-2].position}").stdout.splitlines()), 3)

@@ -1,15 +1,15 @@
 """Positions that are kept outside the book across restores, and history across resizes and upgrades."""
 import gzip
 import itertools
-import pickle
 import shutil
 import signal
-import time
+from collections import namedtuple
 
-from scene import ROOT, Host, Scene, main, open_accounts, payment, until
+from scene import Host, Scene, main, open_accounts, payment, until
+from small_table import TABLE, SmallHost, pay_sales
+from stored_samples import STORED, StoredHost
 
-import casbook
-from casbook import Book, Payment, PaymentInfo
+Saved = namedtuple("Saved", "position incarnation file")
 
 
 def replace_by_restore(host, backup, forget_earlier_restores=False):
@@ -30,9 +30,8 @@ def restart(host):
 
 
 def pay_and_look_up(host, id):
-    host.run(payment(id))
-    with Book.attach("till", host.shm) as book:
-        return book.lookup(id)
+    position, file = int(host.ask(payment(id))[0]["position"]), host.folder / f"lookup-{id}"
+    return Saved(position, host.call_session("save", id, file).strip(), file)
 
 
 def commit_line(host):
@@ -42,39 +41,14 @@ def commit_line(host):
 class Incarnations(Scene):
     def setUp(self):
         super().setUp()
-        self.host = Host(self)
-        self.host.config.write_text(self.host.config.read_text().replace("50000", "50"))
-        self.host.configure('arena.window = "1s"')
+        self.host = SmallHost(self)
         open_accounts(self.host.start())
         self.backup = self.folder / "backup"
         self.fillers = itertools.count()
 
-    def evict(self, *ids):
-        """Pays until the book no longer remembers these ids."""
-        def are_gone():
-            time.sleep(0.3)
-            with Book.attach("till", self.host.shm) as book:
-                for _ in range(200):
-                    try:
-                        book.pay(Payment(f"f{next(self.fillers)}").debit("bank", 1).credit("bob", 1),
-                                 level=casbook.Level.MEMORY)
-                    except casbook.Error as error:
-                        self.assertEqual(error.code, "backpressure")
-            return all(self.host.run(f"payment show till {id} --recent", None).returncode for id in ids)
-        until(are_gone)
-
-    def refund(self, original, id):
+    def refund(self, original, id, call="refund"):
         """Returns the text of the refusal, or None."""
-        def send():
-            try:
-                with Book.attach("till", self.host.shm) as book:
-                    book.refund(original, Payment(id), 10, timeout=60)
-            except casbook.Error as error:
-                # evict() has filled the table. It has room again once IDs have expired or moved to disk.
-                is_full = error.code == "payment_window_full" or "has yet to move old payment IDs" in str(error)
-                return None if is_full else [str(error)]
-            return [None]
-        return until(send)[0]
+        return self.host.call_session(call, id, original.file, code=None) or None
 
     def test_only_a_payment_of_this_history_is_refunded_by_a_saved_lookup(self):
         host = self.host
@@ -89,20 +63,21 @@ class Incarnations(Scene):
         self.assertEqual(own.position >> 48, of_sibling.position >> 48)  # the same term
         for _ in range(3):
             restart(host)
-        self.evict("kept", "own")
-        for original in lost, PaymentInfo(*lost), of_sibling:
-            self.assertIn("that this book has made", self.refund(original, "never"))
-        self.assertIsNone(self.refund(PaymentInfo(*kept), "first"))
+        pay_sales(host, range(2 * TABLE))
+        host.run("resize till --accounts 3000")  # It leaves out the IDs that have moved to disk.
+        foreign = (lost, "refund"), (lost, "refund-bare"), (of_sibling, "refund")
+        for original, call in foreign:
+            self.assertIn("that this book has made", self.refund(original, "never", call))
+        self.assertIsNone(self.refund(kept, "first", "refund-bare"))
 
         for _ in range(65):  # each of them ends a term
             host.run("quarantine till on")
             until(lambda: host.run("quarantine till off", None).returncode == 0)
-        self.assertIn("no incarnation", self.refund(PaymentInfo(*kept), "never"))
-        for original in lost, PaymentInfo(*lost), of_sibling:
-            self.assertIsNotNone(self.refund(original, "never"))
-        self.assertIsNone(self.refund(pickle.loads(pickle.dumps(kept)), "second"))
+        for original, call in foreign:
+            self.assertIsNotNone(self.refund(original, "never", call))
+        self.assertIsNone(self.refund(kept, "second", "refund-bare"))
         self.assertIsNone(self.refund(own, "third"))
-        self.assertEqual(host.ask("balance till alice")[0]["available"], "1.70")
+        self.assertEqual(host.ask("balance till alice")[0]["available"], "21.70")
 
     def test_wait_tells_kept_positions_from_those_of_the_parent_and_of_an_earlier_restore(self):
         host = self.host
@@ -117,19 +92,16 @@ class Incarnations(Scene):
         self.assertGreater(pay_and_look_up(host, "own").position, of_sibling.position)
         for _ in range(3):
             restart(host)
-        with Book.attach("till", host.shm) as book:
-            for info in early, late:
-                book.wait(info.position, timeout=60)
-            for info in lost, of_sibling:
-                self.assertRaisesRegex(casbook.Error, "undone", book.wait, info.position, timeout=60)
+        for info in early, late:
+            host.call_session("wait", info.position)
+        for info in lost, of_sibling:
+            self.assertIn("undone", host.call_session("wait", info.position, code=1))
         status = host.ask("status till")[0]
-        self.assertEqual([each["incarnation"] for each in status["ancestors"]], [f"{early.incarnation:016x}"])
-        self.assertNotIn(int(status["incarnation"], 16), (0, early.incarnation, of_sibling.incarnation))
+        self.assertEqual([each["incarnation"] for each in status["ancestors"]], [early.incarnation])
+        self.assertNotIn(status["incarnation"], ("0" * 16, early.incarnation, of_sibling.incarnation))
 
     def test_a_cursor_and_an_archive_of_another_restore_are_refused_at_equal_positions(self):
         host = self.host
-        host.configure("journal.archive = true")
-        restart(host)
         host.run(f"backup till {self.backup}")
         replace_by_restore(host, self.backup)
         paid, cursor = pay_and_look_up(host, "sibling"), commit_line(host)
@@ -148,8 +120,7 @@ class Incarnations(Scene):
 
     def test_a_cursor_is_refused_if_a_restore_dropped_the_snapshot_that_came_with_it(self):
         host = self.host
-        host.run(f"backup till {self.folder}/without-history")
-        host.configure("journal.archive = true")
+        host.run(f"backup till {self.folder}/without-history --without-archive")
         replace_by_restore(host, self.folder / "without-history")
         host.run(payment("kept"))
         host.run(f"backup till {self.backup}")
@@ -165,12 +136,8 @@ class Incarnations(Scene):
 
 
 class History(Scene):
-    def has_record(self, host, id):
-        return host.ask(f"payment show till {id}")[0]["record_held"]
-
-    def test_a_configured_archive_that_is_moved_is_made_again(self):
-        (host := Host(self)).configure("journal.archive = true")
-        open_accounts(host.start())
+    def test_an_archive_that_is_moved_is_made_again(self):
+        host = self.served_host()
         host.run("checkpoint till")
         (host.journal / "archive").rename(host.folder / "cold")
         position = int(host.ask(payment("after"))[0]["position"])
@@ -179,38 +146,28 @@ class History(Scene):
         ranges = [file.name.split("-")[1:] for file in (host.journal / "archive").glob("records-*")]
         self.assertTrue(any(int(first) <= position <= int(last) for first, last in ranges), ranges)
 
-    def test_a_resize_keeps_history_without_starting_to_archive(self):
-        host = self.served_host()
-        host.run(payment("sale"))
+    def expect_statement_after_reboot(self, host):
+        before = host.ask(f"statement {host.book} bank")
         host.daemon.end(signal.SIGTERM)
-        host.run("resize till --accounts 3000")
-        kept = sorted((host.journal / "archive").iterdir())
-        host.start().run("refund till sale --id back")
-        host.run("checkpoint till")
-        self.assertEqual(sorted((host.journal / "archive").iterdir()), kept)
-
-        host.daemon.end(signal.SIGTERM)
-        host.run("resize till --accounts 4000 --drop-history")
-        host.start()
-        self.assertEqual([self.has_record(host, id) for id in ("sale", "back")], [True, False])
-
-        host.configure("journal.archive = true")
-        restart(host)
-        host.run("checkpoint till")
-        self.assertFalse((host.journal / "archive/paused").exists())
-        self.assertGreater(len(list((host.journal / "archive").iterdir())), len(kept) - 1)
-
-    def test_the_ring_of_a_book_without_a_journal_outlives_the_upgrade_at_its_first_start(self):
-        host = Host(self)
-        host.config.write_text(host.config.read_text().replace('"till"', '"older"'))
-        (host.shm / "casbook.older").write_bytes(gzip.decompress((ROOT / "tests/stored/casbook.older.gz").read_bytes()))
-        before = host.ask("statement older bank")
-        self.assertIn("event=book_upgraded", host.start().daemon.said())
-        host.daemon.end(signal.SIGTERM)
-        (host.shm / "casbook.older").unlink()
-        after = host.start().ask("statement older bank")
+        (host.shm / f"casbook.{host.book}").unlink()
+        after = host.start().ask(f"statement {host.book} bank")
         self.assertGreater(len(before), 3)
         self.assertEqual(after[1:-1], before[1:-1])
+
+    def test_the_ring_of_a_book_without_a_journal_outlives_the_upgrade_at_its_first_start(self):
+        host = StoredHost(self, "0.5", "unserved.arena")
+        self.assertIn("format_older", host.run("statement till bank", 3).stderr)
+        self.assertIn("event=book_upgraded", host.start().daemon.said())
+        self.expect_statement_after_reboot(host)
+
+    def test_the_ring_of_a_book_without_a_journal_outlives_an_upgrade_with_a_rename(self):
+        host = Host(self, book="older")
+        (host.shm / "casbook.older").write_bytes(gzip.decompress((STORED / "casbook.older.gz").read_bytes()))
+        refusal = host.run(f"serve {host.config}", 1).stderr
+        self.assertIn("one ID in two spellings", refusal)
+        self.assertNotIn("account set", refusal)
+        host.run("upgrade older --rename 5B0E7C1A94D24F3E8A67C20F9BE1D354=second")
+        self.expect_statement_after_reboot(host.start())
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 """Runs the blocks of engine/docs/runbook.md as they stand there, each in the state that it is for."""
 import contextlib
+import itertools
 import re
 import shutil
 from pathlib import Path
@@ -7,10 +8,10 @@ from typing import Iterator
 
 from manual import RUNBOOK
 from runbook_scene import RunbookScene
-from scene import (BUILD, LARGE_PAYMENT, Group, Host, flip_bit, main, open_accounts, pay_from_flipped_balance, payment,
-                   run, until)
+from scene import (BUILD, LARGE_PAYMENT, Group, Host, find_obstacle, flip_bit, main, open_accounts,
+                   pay_from_flipped_balance, payment, run, until)
 
-from casbook import Book, Level, Payment, Refused
+from casbook import Transfer, Unresolved
 
 
 class Runbook(RunbookScene):
@@ -78,7 +79,7 @@ class Runbook(RunbookScene):
             for host in group:
                 until(lambda: host.ask("balance till alice", None)[0].get("available") == amount, host.daemon.said)
 
-        group, backup = self.served_group(), self.folder / "backup"
+        group, backup = self.served_group(cluster_keys="rebuild_diverged = false"), self.folder / "backup"
         group.run(LARGE_PAYMENT)
         flip_bit(odd := group.follower(), "balance till alice")
         odd.daemon.await_words("A diverged book")
@@ -116,7 +117,7 @@ class Runbook(RunbookScene):
         self.follow("A full disk", {"each host, beforehand": [host], "that host": []}, RESERVE="32M")
         with contextlib.suppress(OSError):
             (host.folder / "other").write_bytes(bytes(16 << 20))
-        ids = iter(range(50000))
+        ids = itertools.count()
         until(lambda: fill_the_ring(host, ids) and "no_next_segment" in host.daemon.said(), host.daemon.said)
         self.follow("A full disk", {"each host, beforehand": [], "that host": [host]})
         until(lambda: host.run("health till", None).returncode == 0, host.daemon.said)
@@ -140,12 +141,12 @@ class Runbook(RunbookScene):
 
 def fill_the_ring(host: Host, ids: Iterator[int]) -> bool:
     """Pays until a payment is refused, and returns whether for backpressure."""
-    with Book.attach("till", host.shm) as book:
+    with host.open_client("memory", timeout=0.2) as client:
         try:
             for id in ids:
-                book.pay(Payment(str(id), reference="x" * 140).debit("bank", 1).credit("bob", 1), level=Level.MEMORY)
-        except Refused as refusal:
-            return refusal.code == "backpressure"
+                client.pay(Transfer(str(id), "EUR").describe("x" * 140).debit("bank", 1).credit("bob", 1))
+        except Unresolved as refusal:
+            return find_obstacle(refusal) == "backpressure"
     return False
 
 

@@ -5,11 +5,14 @@ import signal
 import time
 from typing import Any
 
+from many_requests import import_accounts
 from payment_files import HEADER
 from scene import BUILD, Group, Host, Scene, main, open_accounts, payment, run, until
 
-from casbook import Book, Error, Level, Payment
+from casbook import Error, Transfer
 from steady_payer import SteadyPayer
+
+ACCOUNTS_IN_PLACE = 16 << 10
 
 
 class SmallHost(Host):
@@ -21,9 +24,15 @@ def status(host: Host) -> Any:
 
 
 def open_many(host, count):
-    with Book.attach("till", host.shm) as book:
+    with host.open_client() as client:
         for number in range(count):
-            book.open_account(f"a{number}", "EUR")
+            client.open_account(f"a{number}", "EUR")
+
+
+def open_nearly_too_many(host):
+    """Grows the table of accounts to the end of its reserved addresses, and fills it to just below the next growth."""
+    import_accounts(host, (f"early{number}" for number in range(ACCOUNTS_IN_PLACE * 3 // 4 - 50)))
+    until(lambda: status(host)["accounts_max"] == ACCOUNTS_IN_PLACE)
 
 
 def take_memory(host):
@@ -32,10 +41,14 @@ def take_memory(host):
     run("fallocate", "-l", room.f_bavail * room.f_frsize - (128 << 10), host.shm / "other")
 
 
+def hold(id):
+    return Transfer.hold(id, "EUR", 600).debit("bank", 1)
+
+
 def hold_many(host, count):
-    with Book.attach("till", host.shm) as book:
+    with host.open_client("memory") as fast, host.open_client() as durable:
         for number in range(count):
-            book.hold(Payment(f"h{number}").debit("bank", 1), 600, level=Level.MEMORY if number % 50 else Level.DURABLE)
+            (fast if number % 50 else durable).pay(hold(f"h{number}"))
 
 
 class TableGrowth(Scene):
@@ -45,21 +58,19 @@ class TableGrowth(Scene):
         open_accounts(host.start())
         return host
 
-    def host_of_fixed_size(self):
-        host = self.growing_host(0)
-        self.set_memory_max(host, "memory_max = 0", 'memory_max = "1GiB"')
+    def host_near_the_end_of_its_addresses(self):
+        open_nearly_too_many(host := self.growing_host())
         return host
 
-    def growing_cluster(self, memory_max="1GiB", has_own_memory=False):
+    def growing_cluster(self, has_own_memory=False):
         group = Group(SmallHost(self, node) for node in (1, 2, 3))
         for host in group:
-            host.configure_table("arena", memory_max=memory_max)
+            host.configure_table("arena", memory_max="1GiB")
             if has_own_memory:
                 run("mount", "-t", "tmpfs", "-o", "size=64m", "tmpfs", host.shm)
                 self.addCleanup(run, "umount", "--lazy", host.shm)
         group.configure()
         for host in group:
-            host.configure("forward = true")
             host.start()
         open_accounts(group)
         for host in group:
@@ -74,15 +85,15 @@ class TableGrowth(Scene):
     def test_accounts_and_ledgers_never_fill_while_a_payer_pays(self) -> None:
         host = self.growing_host()
         payer = SteadyPayer(host)
-        with Book.attach("till", host.shm) as book:
+        with host.open_client() as client:
             for number in range(300):
-                book.open_account(f"a{number}", "EUR")
+                client.open_account(f"a{number}", "EUR")
             for name in "CZK", "USD", "JPY":
-                book.open_ledger(name, 2)
+                client.open_ledger(name, 2)
         until(lambda: status(host)["ledgers_max"] == 8)
         payer.await_payments()
         paid = payer.stop()
-        self.assertEqual((payer.errors, payer.book.balance("alice").available), ({}, paid))
+        self.assertEqual((payer.errors, payer.client.read_account("alice").available), ({}, paid))
         self.assertEqual((status(host)["term"], host.daemon.count("book_resized")), ("1", 0))
         host.daemon.end()
         host.clear_shm()
@@ -103,35 +114,32 @@ class TableGrowth(Scene):
 
     def test_holds_and_leases_grow_before_they_are_full(self) -> None:
         host = self.growing_host()
-        with Book.attach("till", host.shm) as book, contextlib.ExitStack() as held:
-            leases = [held.enter_context(book.lease(f"l{number}", ttl=60)) for number in range(5)]
+        with host.open_client() as client, contextlib.ExitStack() as held:
+            leases = [held.enter_context(client.lease(f"l{number}", ttl=60)) for number in range(5)]
             for number in range(749):
-                book.hold(Payment(f"h{number}").debit("bank", 1), 600, level=Level.MEMORY)
+                client.pay(hold(f"h{number}"))
             time.sleep(0.5)
             self.assertEqual(host.daemon.count("table_growing"), 0)
-            book.hold(Payment("last").debit("bank", 1), 600)
+            client.pay(hold("last"))
             until(lambda: status(host)["holds_max"] == 2000)
-            leases.append(held.enter_context(book.lease("last", ttl=60)))
+            leases.append(held.enter_context(client.lease("last", ttl=60)))
             until(lambda: status(host)["leases_max"] == 16)
-            book.capture("h0", Payment("c").debit("bank", 1).credit("bob", 1).guard(leases[0]))
+            client.pay(Transfer.capture("c", "EUR", "h0").debit("bank", 1).credit("bob", 1).guard(leases[0]))
             self.assertTrue(all(lease.held for lease in leases))
         self.assertEqual(status(host)["holds_open"], 749)
 
-    def test_without_the_key_nothing_grows(self) -> None:
+    def test_a_stored_zero_loads_as_the_default(self) -> None:
         host = self.growing_host(0)
-        with Book.attach("till", host.shm) as book, self.assertRaises(Error) as refused:
-            for number in range(14):
-                book.open_account(f"a{number}", "EUR")
-        self.assertEqual((refused.exception.code, status(host)["accounts_max"]), ("book_full", 16))
-        self.assertEqual(host.daemon.count("table_"), 0)
+        open_many(host, 20)
+        self.assertGreater(status(host)["accounts_max"], 16)
 
     def test_growth_stops_at_the_memory_limit_and_reports_it_once(self) -> None:
         host = self.growing_host()
         limit = status(host)["bytes"] + (1 << 20)
         self.set_memory_max(host, '"1GiB"', limit)
-        with Book.attach("till", host.shm) as book, self.assertRaises(Error) as refused:
+        with host.open_client() as client, self.assertRaises(Error) as refused:
             for number in range(100_000):
-                book.open_account(f"a{number}", "EUR")
+                client.open_account(f"a{number}", "EUR")
         self.assertEqual(refused.exception.code, "book_full")
         full = status(host)
         self.assertTrue(limit - 400 * full["accounts_max"] < full["bytes"] <= limit, full)
@@ -145,33 +153,35 @@ class TableGrowth(Scene):
         until(lambda: status(host)["accounts_max"] == 2 * full["accounts_max"])
 
     def test_a_failed_resize_is_not_repeated_at_once(self) -> None:
-        host = self.host_of_fixed_size()
+        host = self.host_near_the_end_of_its_addresses()
+        kept = (host.journal / "archive").rename(host.folder / "kept")
         (host.journal / "archive").write_text("not a directory")
-        host.run("ledger open till CZK --scale 2")
-        host.daemon.expect("event=table_not_growing.*subject=ledgers.*not a directory")
+        open_many(host, 100)
+        host.daemon.expect("event=table_not_growing.*subject=accounts.*not a directory")
         time.sleep(2.5)  # The daemon plans again every second.
         host.run(payment("p"))
         self.assertEqual([host.daemon.count(f"event={name}") for name in ("resize_failed", "table_not_growing")], [1, 1])
         (host.journal / "archive").unlink()
-        host.run("resize till --ledgers 9")
+        kept.rename(host.journal / "archive")
+        host.run(f"resize till --accounts {2 * ACCOUNTS_IN_PLACE}")
         host.daemon.expect("event=trouble_over trouble=table_not_growing")
 
-    def test_a_conversion_waits_for_a_subscriber_that_would_miss_records(self) -> None:
-        host = self.host_of_fixed_size()
+    def test_a_resize_waits_for_a_subscriber_that_would_miss_records(self) -> None:
+        host = self.host_near_the_end_of_its_addresses()
         term = status(host)["term"]
         run(BUILD / "tests/python/stuck_subscriber", host.shm)
-        host.run("ledger open till CZK --scale 2")
+        open_many(host, 100)
         host.daemon.expect("event=table_not_growing.*subscriber")
         self.assertIn("auditor", host.run("resize till --ledgers 9", None).stderr)
         self.assertEqual(status(host)["term"], term)
         host.run("unfollow till auditor")
-        until(lambda: status(host)["ledgers_max"] == 4)
+        until(lambda: status(host)["accounts_max"] == 2 * ACCOUNTS_IN_PLACE)
 
     def test_a_subscriber_and_the_owner_of_a_lease_notice_no_growth(self):
         host = self.growing_host()
         run(BUILD / "tests/python/stuck_subscriber", host.shm)
         before = status(host)
-        with Book.attach("till", host.shm) as book, book.lease("first", ttl=600):
+        with host.open_client() as client, client.lease("first", ttl=600):
             owned, = host.ask("lease list till")
             for number in range(50):
                 host.run(f"lease acquire till l{number} --ttl 10m")
@@ -182,16 +192,9 @@ class TableGrowth(Scene):
         self.assertEqual(after["term"], before["term"])
         self.assertGreater(int(next(each for each in after["followers"] if each["name"] == "auditor")["lag"]), 50)
 
-    def test_a_book_of_fixed_size_is_copied_once(self):
-        host = self.host_of_fixed_size()
-        self.assertEqual(host.daemon.count("book_resized"), 0)
-        open_many(host, 300)
-        self.assertEqual((status(host)["format"], host.daemon.count("book_resized")), (10, 1))
-
     def test_a_table_grows_beyond_its_addresses_by_a_resize(self):
         host = self.growing_host()
-        with Book.attach("till", host.shm) as book:
-            book.open_accounts([f"a{number}" for number in range(40_000)], "EUR")
+        import_accounts(host, (f"a{number}" for number in range(40_000)))
         self.assertEqual((status(host)["accounts"], host.daemon.count("book_resized")), (40_003, 1))
         host.run("fsck till")
 
@@ -225,16 +228,14 @@ class TableGrowth(Scene):
             # No scan has touched a hole.
             until(lambda: (host.shm / "casbook.till").stat().st_blocks * 512 == status(host)["bytes"])
 
-    def test_a_cluster_of_fixed_size_is_copied_once(self):
-        group = self.growing_cluster(0)
+    def test_a_cluster_grows_beyond_its_addresses_by_one_resize(self):
+        group = self.growing_cluster()
         group.run(payment("before"))
-        for host in group:
-            self.set_memory_max(host, "memory_max = 0", 'memory_max = "1GiB"')
-        until(lambda: all(host.run("health till", None).returncode == 0 for host in group))
+        open_nearly_too_many(group.leader())
         open_many(group.follower(), 200)
         for host in group:
-            until(lambda: status(host)["accounts_max"] == 512)
-            self.assertEqual((status(host)["format"], host.daemon.count("book_resized")), (10, 1))
+            until(lambda: status(host)["accounts_max"] == 2 * ACCOUNTS_IN_PLACE)
+            self.assertEqual(host.daemon.count("book_resized"), 1)
             self.assertIn("before", host.run("history till alice").stdout)
 
     def test_a_table_grows_although_one_follower_lacks_memory(self):
@@ -323,15 +324,9 @@ class TableGrowth(Scene):
             until(lambda: status(host)["accounts_max"] == 64)
         before = sum(payer.paid for payer in payers)
         until(lambda: sum(payer.paid for payer in payers) > before + 5)
+        paid = sum(payer.stop() for payer in payers)
         for payer in payers:
-            payer.stop()
-        # The last attempt of each payer may have been paid without a receipt.
-        for payer in payers:
-            group.run(f"pay till --id {payer.prefix}-{payer.paid} --debit bank --credit alice --amount 0.01 "
-                      "--ledger EUR --durable")
-        for payer in payers:
-            until(lambda: payer.book.balance("alice").available == sum(each.paid + 1 for each in payers))
-            self.assertNotIn("book_moved", payer.errors)
+            self.assertEqual((payer.errors, payer.client.read_account("alice").available), ({}, paid))
         for host in group:
             self.assertEqual(host.daemon.count("table_not_growing|book_diverged|config_differs"), 0)
 

@@ -14,13 +14,23 @@ class SpilledBook : public SmallBook {
  public:
   static constexpr uint64_t kJournalId = 7;
 
-  explicit SpilledBook(std::chrono::milliseconds window = kWindowForever)
-      : SmallBook(options_with(window)) {
+  explicit SpilledBook(CreateOptions options = tiny_options()) : SmallBook(std::move(options)) {
     log::set_journal(core->store, {kJournalId, kTermMax});
   }
   ~SpilledBook() { core->attachment->close_session(own_session_); }
   SpilledBook(const SpilledBook&) = delete;
   SpilledBook& operator=(const SpilledBook&) = delete;
+
+  // These do not wait for the journal, which no daemon writes.
+  Account open(std::string_view id, const AccountLimits& limits = {.min_available = 0}) {
+    return must(session.open_account(account_id(id), {.ledger = "EUR", .limits = limits},
+                                     {.level = Level::memory}));
+  }
+  Account open_with(std::string_view id, Amount amount) {
+    const Account account = open(id);
+    fund(account, amount);
+    return account;
+  }
 
   Payment sale(const PaymentId& id, Amount amount = 10) const {
     return Payment(id).debit(world, amount).credit(shop, amount);
@@ -82,10 +92,9 @@ class SpilledBook : public SmallBook {
     return has_some;
   }
 
-  static CreateOptions options_with(std::chrono::milliseconds window) {
+  static CreateOptions tiny_options() {
     CreateOptions options = small_options();
     options.payments = 80;
-    options.window = window;
     return options;
   }
 

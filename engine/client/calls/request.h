@@ -1,7 +1,7 @@
 // A request of the client, with what its attempts have found out.
 #pragma once
 
-#include <list>
+#include <map>
 #include <thread>
 
 #include <casbook/client.h>
@@ -78,8 +78,6 @@ using Requests = std::span<const RequestPtr>;
 struct Request {
   Request(AnyRequest request, std::chrono::milliseconds timeout, int64_t now_ns);
 
-  // `sent_ns` is when the attempt began, by the boot clock.
-  void add_doubt(int64_t sent_ns) { in_doubt_since_ns = in_doubt_since_ns.value_or(sent_ns); }
   // An attempt reads its stamp first, and is sent only if this is still false afterwards.
   bool is_abandoned() const { return has_ended.load_acquire(); }  // [request-ended]
 
@@ -92,7 +90,7 @@ struct Request {
 
   // These belong to the backend while an attempt runs, and to the queue otherwise.
   Attempt last;
-  std::optional<int64_t> in_doubt_since_ns;
+  bool is_in_doubt = false;  // An earlier attempt may have taken effect, or may yet.
   // While this is set, an attempt only ends the earlier ones, and sets `is_id_used`.
   std::optional<Error> refusal;
   bool is_id_used = false;
@@ -100,11 +98,9 @@ struct Request {
   uint32_t repeat_count = 0;
   uint32_t slow_search_count = 0;
   uint32_t gap_count = 0;
-  int64_t poll_pause_ns = 20'000'000;       // between the attempts of a wait, at most
   std::string cursor;                       // how far a subscription has got
   HolderId holder;                          // of the lease that it acquires
   uint64_t arrival = 0;                     // its place in the line of that lease, or 0
-  bool polls_lease = false;                 // The book cannot keep it in that line.
   HoldingPtr released;                      // the grant that it releases in the book
   std::optional<Position> unchanged_since;  // makes the change of an account safe to repeat
   uint64_t group = 0;                       // which has that position
@@ -135,7 +131,6 @@ struct Request {
   std::unique_ptr<Error> obstacle_;  // of the last attempt that is over
   PlaceIn<uint64_t> open_;
   PlaceIn<int64_t> paused_;
-  std::optional<std::list<RequestPtr>::iterator> in_line_;
   PlaceIn<std::pair<std::string, std::string>> of_owner_;
   // What waits for this request: an acquisition for the release of its attempt in doubt, or a
   // capture for the lookup of its hold.

@@ -11,10 +11,6 @@ bool is_single_payment(const book::Compound& request) {
   return !request.is_list && book::is_plain(request.terms_of(0));
 }
 
-std::chrono::milliseconds window_of(const AttachedFile& file) {
-  return std::chrono::milliseconds(file.core->mapping->geometry().window_ms);
-}
-
 // CachedNames takes no transfer whose receipt would have to be completed.
 Paid paid_of_kept(const Receipt& receipt) {
   return {receipt.position, receipt.time_ms, receipt.replayed};
@@ -38,9 +34,7 @@ Result<AnyAnswer> read_receipt(const LocalTransfer& transfer, Result<Receipt>& r
 
 api::Bytes encode_single_call(LocalTransfer& transfer) {
   if (const auto hold = transfer.find_voided_hold()) return api::encode_call(api::VoidCall{*hold});
-  const book::Compound& request = transfer.compound();
-  if (is_single_payment(request)) return api::encode_call(api::PayCall{{request.payments}});
-  return api::encode_call(api::call_of(request));
+  return api::encode_call(api::call_of(transfer.compound()));
 }
 
 Result<AnyAnswer> read_single_answer(LocalTransfer& transfer, const api::ForwardedCall& done) {
@@ -48,11 +42,6 @@ Result<AnyAnswer> read_single_answer(LocalTransfer& transfer, const api::Forward
     const auto hold = done.answer<HoldInfo>();
     if (!hold) return transfer.explain(hold.error());
     return transfer.answer(*hold);
-  }
-  if (is_single_payment(transfer.compound())) {
-    Result<Receipt> receipt = Code::outcome_unknown;
-    api::read_payment_answers(done, {&receipt, 1});
-    return read_receipt(transfer, receipt);
   }
   auto receipts = done.answer<api::CompoundCall::Answer>();
   return receipts ? transfer.answer(*receipts) : transfer.explain(receipts.error());
@@ -92,23 +81,22 @@ void ForwardedBatch::add(const RequestPtr& request, std::unique_ptr<LocalTransfe
 }
 
 void ForwardedBatch::add_alone(const RequestPtr& request, std::unique_ptr<LocalTransfer> transfer) {
-  CASBOOK_ASSERT(members_.empty() && !call_);
+  CASBOOK_ASSERT(members_.empty() && !call_ && !can_share_call(*transfer));
   api::Bytes call = encode_single_call(*transfer);
   members_.push_back({request, std::move(transfer)});
   single_call_ = std::move(call);
   ++resolved_count_;
 }
 
-int64_t ForwardedBatch::wait_ns_max() const {
-  return bounded_ns(std::min(kRoundTimeout, window_of(*file_) / 8));
+bool ForwardedBatch::has_expired(int64_t now_ns) const {
+  return now_ns >= opened_ns_ + bounded_ns(kRoundTimeout);
 }
 
 // The time for the leader's answer begins here. Otherwise a long queue would send each batch just
-// before its deadline, and none would be answered in time. See also check_window().
+// before its deadline, and none would be answered in time.
 void ForwardedBatch::submit(api::Caller& caller, int64_t now_ns) {
   CASBOOK_ASSERT(!call_);
-  const int64_t deadline_ns =
-      std::min(now_ns + bounded_ns(kRoundTimeout), opened_ns_ + bounded_ns(window_of(*file_) / 4));
+  const int64_t deadline_ns = now_ns + bounded_ns(kRoundTimeout);
   const api::CallOptions options{.deadline_ns = has_expired(now_ns) ? now_ns : deadline_ns,
                                  .needs_confirmation = is_confirmed_,
                                  .begun_after = log::durable_position(file_->core->store),
@@ -134,19 +122,16 @@ void ForwardedBatch::return_kept(AttemptListener& listener) {
   kept_deadline_ns_ = kNever;
 }
 
-bool ForwardedBatch::read_answers() {
+void ForwardedBatch::read_answers() {
   if (call_->precedes_book()) BookAccess::impl_of(file_->named).note_own_write(*call_->outcome());
-  if (!single_call_.empty()) return true;
+  if (!single_call_.empty()) return;
   answers_ = call_->answer<api::RequestsCall::Answer>();
   if (answers_ && answers_->size() != members_.size())
     answers_ = base::error_of(Code::outcome_unknown, "the leader's answer is incomplete");
-  if (answers_ || !call_->outcome() || answers_.error().code != Code::format_newer) return true;
-  answers_ = base::error_of(Code::backpressure, "the leader's release takes no batches");
-  return false;
 }
 
 // The transfers that end together count as one wait.
-void ForwardedBatch::complete_kept(AttemptListener& listener, Level level) {
+void ForwardedBatch::complete_kept(AttemptListener& listener) {
   std::vector<TaggedReceipt> receipts;
   receipts.reserve(kept_deadline_ns_ == kNever ? 0 : members_.size());
   for (size_t i = 0; i < members_.size(); ++i) {
@@ -158,7 +143,7 @@ void ForwardedBatch::complete_kept(AttemptListener& listener, Level level) {
       return_kept(member, listener);
   }
   if (receipts.empty()) return;
-  api::record_wait(*file_->core, level, opened_ns_);
+  api::record_wait(*file_->core, opened_ns_);
   listener.complete(receipts);
 }
 
@@ -181,7 +166,7 @@ std::vector<RequestPtr> ForwardedBatch::finish_requests() {
   for (size_t i = 0; i < members_.size(); ++i) {
     if (!members_[i].request) continue;
     const auto read = [this, i](const api::ForwardedCall&) { return read_answer(i); };
-    finish_forwarded(*members_[i].request, {*call_, is_confirmed_, opened_boot_ns_}, read);
+    finish_forwarded(*members_[i].request, {*call_, is_confirmed_}, read);
     requests.push_back(members_[i].request);
   }
   return requests;

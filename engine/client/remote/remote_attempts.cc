@@ -1,7 +1,6 @@
 #include "client/remote/remote_attempts.h"
 
 #include "base/clock.h"
-#include "base/older_ids.h"
 #include "client/calls/answer_views.h"
 #include "client/calls/resolution.h"
 #include "client/remote/remote_protocol.h"
@@ -10,8 +9,6 @@ namespace casbook::client {
 
 namespace {
 
-constexpr size_t kUnstampedIdsMax = 1 << 18;
-constexpr int64_t kOlderGatewayPollNs = 200 * base::kNsPerMs;
 constexpr int64_t kRenewalRetryNs = 20 * base::kNsPerMs;
 
 bool is_stale_and_empty(const GatewayReply& reply) {
@@ -45,7 +42,7 @@ void RemoteAttempts::finish(const RequestPtr& request, Attempt attempt) {
   // The lease is kept free for this waiter until its turn is used or given back.
   const std::string& name = std::get<AcquireLease>(request->asked).name;
   GatewayRequest command = write_lock_command("CASBOOK.CANCEL", name, request->holder);
-  command.newer_words = {"TICKET", std::to_string(request->arrival)};
+  command.words.insert(command.words.end(), {"TICKET", std::to_string(request->arrival)});
   command.is_tagged = true;
   router_.send(
       {std::move(command), [this, request](GatewayReply&) { finished_.push_back(request); }});
@@ -62,8 +59,7 @@ void RemoteAttempts::ask(const RequestPtr& request, GatewayRequest&& command, Pr
   auto done = [this, request, proceed](GatewayReply& reply) {
     reply.value ? proceed(request, reply) : finish(request, read_failure(*request, reply));
   };
-  router_.send({std::move(command), std::move(done), &request->has_ended,
-                transfers_of(request->asked).empty() ? std::nullopt : request->in_doubt_since_ns});
+  router_.send({std::move(command), std::move(done), &request->has_ended});
 }
 
 void RemoteAttempts::start(const RequestPtr& request) {
@@ -99,7 +95,7 @@ void RemoteAttempts::end_acquisition(const RequestPtr& request) {
   const Holding& lease = *request->released;
   GatewayRequest command =
       write_lock_command("CASBOOK.CANCEL", lease.fence().lease, lease.holder());
-  command.newer_words = {"STAMPED"};
+  command.words.emplace_back("STAMPED");
   command.is_tagged = true;
   ask(request, std::move(command),
       [this](const RequestPtr& same, GatewayReply&) { send(same, 0); });
@@ -127,10 +123,10 @@ void RemoteAttempts::read_ledgers(const RequestPtr& request, const std::string& 
 // Even the first attempt names the account's position, because it may arrive after a later change.
 void RemoteAttempts::change_account(const RequestPtr& request, const std::string& account) {
   const uint32_t slot = slot_of(checked_account(account));
-  const bool has_position = request->in_doubt_since_ns || request->command;
+  const bool has_position = request->is_in_doubt || request->command;
   if (!has_position) request->group = router_.identify_group(slot);
   const bool is_unsafe = request->unchanged_since ? request->group != router_.identify_group(slot)
-                                                  : request->in_doubt_since_ns.has_value();
+                                                  : request->is_in_doubt;
   if (is_unsafe)
     return finish(request, {base::error_of(Code::outcome_unknown,
                                            "another attempt could overwrite a later change"),
@@ -149,10 +145,6 @@ void RemoteAttempts::change_account(const RequestPtr& request, const std::string
 
 void RemoteAttempts::end_attempts(const RequestPtr& request) {
   const FloorKey key = *find_floor_key(request->asked);
-  if (unstamped_ids_.contains(base::canonical_text(key.id.value))) {
-    request->add_doubt(0);
-    return finish(request, {Code::format_newer, Verdict::failed});
-  }
   if (!key.payer && router_.facts()->is_sharded)
     return finish(request, {*request->refusal, Verdict::failed});
   ask(request, write_ending_command(key), [this](const RequestPtr& same, GatewayReply& reply) {
@@ -162,22 +154,13 @@ void RemoteAttempts::end_attempts(const RequestPtr& request) {
   });
 }
 
-void RemoteAttempts::remember_unstamped(const Request& request) {
-  const auto key = find_floor_key(request.asked);
-  if (!key) return;
-  if (unstamped_ids_.size() == kUnstampedIdsMax) unstamped_ids_.erase(unstamped_ids_.begin());
-  unstamped_ids_.insert(base::canonical_text(key->id.value));
-}
-
 Attempt RemoteAttempts::read_failure(Request& request, const GatewayReply& reply) {
   Error error = reply.value.error();
   if (reply.is_in_doubt && !request.refusal) {
-    request.add_doubt(reply.sent_ns);
+    request.is_in_doubt = true;
     note_release(request, true);
-    if (reply.is_of_older_release) remember_unstamped(request);
   }
   if (reply.verdict != Verdict::answered) return {error, reply.verdict};
-  if (request.refusal && reply.is_of_older_release) return {Code::format_newer, Verdict::failed};
   if (request.command || error.code == Code::undone) return {error};
   // Another host may have the history that this one lacks.
   if (error.code == Code::past_missing && router_.group_count() == 1 &&
@@ -191,28 +174,25 @@ Attempt RemoteAttempts::read_failure(Request& request, const GatewayReply& reply
 }
 
 Attempt RemoteAttempts::read_success(Request& request, GatewayReply& reply) {
-  if (reply.is_of_older_release && request.is_abandoned()) remember_unstamped(request);
   if (is_one_of<AcquireLease>(request.asked)) return read_grant(request, reply);
   if (is_one_of<FollowPayments>(request.asked) && is_stale_and_empty(reply)) {
     router_.leave(reply.gateway, host_is_stale());
     return {host_is_stale(), Verdict::repeat};
   }
-  if (reply.is_of_older_release) request.poll_pause_ns = kOlderGatewayPollNs;
   note_release(request, reply.value->type != RespValue::Type::nil);
   auto answer =
       read_reply(reply.value, [&](ReplyPart all) { return read_answer(request.asked, all); });
   if (request.command) request.command->reply = std::move(*reply.value);
   if (answer) return {std::move(answer)};
-  if (!is_read(request.asked)) request.add_doubt(reply.sent_ns);
+  if (!is_read(request.asked)) request.is_in_doubt = true;
   return {answer.error(), Verdict::failed};
 }
 
 Attempt RemoteAttempts::read_grant(Request& request, const GatewayReply& reply) {
   CASBOOK_ASSERT(backend_ != nullptr);
   const auto& claim = std::get<AcquireLease>(request.asked);
-  request.polls_lease = reply.is_of_older_release;
   if (reply.value->type == RespValue::Type::nil) return {Code::lease_held};
-  request.add_doubt(reply.sent_ns);
+  request.is_in_doubt = true;
   auto fence =
       read_reply(reply.value, [&](ReplyPart token) { return read_fence(claim.name, token); });
   if (!fence) return {fence.error(), Verdict::failed};

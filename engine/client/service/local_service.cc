@@ -59,7 +59,7 @@ Result<std::shared_ptr<LocalService>> LocalService::open(const std::string& name
   auto writer = service::open_writer(name, directory, level.timeout);
   if (!writer) return writer.error();
   // A forwarded call waits for this host's daemon to restart.
-  if (!level.is_deferred && !BookAccess::core_of(writer->book)->forwards())
+  if (!level.is_deferred && !BookAccess::core_of(writer->book)->store.is_replicated())
     if (auto given = service::check_level(name, directory, level.level_in(writer->book)); !given)
       return given.error();
   std::shared_ptr<LocalService> client(
@@ -220,7 +220,6 @@ Result<std::vector<std::optional<service::StoredAnswer>>> LocalService::find_ans
                                                            answer->position,
                                                            answer->time_ms,
                                                            0,
-                                                           false,
                                                            *slot}
                                    : service::StoredAnswer{.slot = kSlotCount};
   }
@@ -236,9 +235,7 @@ Result<api::FoundPayment> LocalService::find_payment(const api::PaymentSelector&
   return finder_.find(add_payer(selector));
 }
 
-std::unique_ptr<service::PaidHistory> LocalService::open_paid_history() {
-  return service::open_forgotten_payments(BookAccess::core_of(book_));
-}
+Result<bool> LocalService::may_lack_ids() { return BookAccess::core_of(book_)->ids.may_lack_ids(); }
 
 std::unique_ptr<service::KnownIds> LocalService::open_known_ids() {
   return std::make_unique<service::LocalKnownIds>(BookAccess::core_of(book_));
@@ -298,10 +295,6 @@ Result<std::vector<HistoryLine>> LocalService::read_history(Account account, Pos
 }
 
 Result<void> LocalService::check_answered() const { return failure_; }
-
-Error LocalService::explain_unwritable(const Error& error) const {
-  return service::asked_to_write(book_, error);
-}
 
 Session& LocalService::session() {
   CASBOOK_ASSERT(session_.has_value());

@@ -36,7 +36,7 @@ class LocalService final : public service::LedgerService {
       std::span<const PaymentId> ids) override;
   Result<api::FoundPayment> find_payment(const api::PaymentSelector& selector) override;
   Result<service::PaymentReport> report_payment(const api::PaymentSelector& selector) override;
-  std::unique_ptr<service::PaidHistory> open_paid_history() override;
+  Result<bool> may_lack_ids() override;
   std::unique_ptr<service::KnownIds> open_known_ids() override;
   Result<service::AccountReading> recall_account(Account account) override;
   Result<void> search_payments(const service::PaymentQuery& query,
@@ -48,7 +48,6 @@ class LocalService final : public service::LedgerService {
   Result<void> await_reads() override;
   uint64_t book_number() const override;
   Result<void> check_answered() const override;
-  Error explain_unwritable(const Error& error) const override;
   Result<std::vector<Receipt>> submit(service::RequestStep requests, bool is_list) override;
   Result<bool> end_attempts(const PaymentId& id, const std::optional<AccountId>& payer) override;
   service::PipelineRules begin_pipelines() override;

@@ -17,7 +17,6 @@ std::optional<service::StoredAnswer> read_id_answer(const ReplyPart& reply) {
                                reply["position"].position(),
                                reply["time_ms"].time_ms(),
                                reply["content"].number(),
-                               reply["in_window"].flag(),
                                read_slot(reply)};
 }
 
@@ -38,8 +37,6 @@ service::PaymentReport read_payment_report(const ReplyPart& reply, AccountDirect
   if (const std::string& why = reply["record_missing"].text(); !why.empty())
     found.record_error = {
         .code = Code::past_missing, .detail = why, .reason = base::Reason::verbatim};
-  if (!reply["refused_later"].is_nil())
-    found.refused_later = directory.read_payment_details(reply["refused_later"]);
   for (const ReplyPart& guard : reply["leases"].items(kPaymentGuardsMax * kLinkedPostingsMax)) {
     found.guards.push_back({.token = guard.at(1).position()});
     const std::string& name = guard.at(0).text();
@@ -169,14 +166,9 @@ Result<service::PaymentReport> RemoteService::report_payment(const api::PaymentS
                  !book::is_booked_elsewhere(payment, debit) && !directory_.is_transit(payer),
                  payment.time_ms};
   };
-  // Gateways of release 0.3 do not know ACCOUNT, so it is sent only if it makes a difference.
-  auto found = ask_owning_group(request, Code::payment_missing, read, claim_of);
-  const auto payer = is_sharded() ? find_payer(id) : std::nullopt;
-  if (payer && (found ? claim_of(*found).payer_slot().value_or(slot_of(*payer)) != slot_of(*payer)
-                      : found.error().code == Code::bad_argument)) {
+  if (const auto payer = is_sharded() ? find_payer(id) : std::nullopt)
     request.words.insert(request.words.end(), {"ACCOUNT", payer->value.text()});
-    found = ask_owning_group(request, Code::payment_missing, read, claim_of);
-  }
+  const auto found = ask_owning_group(request, Code::payment_missing, read, claim_of);
   return found ? Result(found->report) : found.error();
 }
 

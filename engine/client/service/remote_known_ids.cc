@@ -14,8 +14,11 @@ service::KnownId read_known_id(const ReplyPart& reply) {
           .content = reply["content"].number(),
           .position = reply["position"].position(),
           .time_ms = reply["time_ms"].time_ms(),
-          .is_executed = reply["executed"].flag(),
-          .is_in_window = reply["in_window"].flag()};
+          .is_executed = reply["executed"].flag()};
+}
+
+Error no_sharded_record() {
+  return base::error_for(base::Reason::no_file_record, "a sharded book");
 }
 
 class RemoteKnownIds final : public service::KnownIds {
@@ -28,8 +31,7 @@ class RemoteKnownIds final : public service::KnownIds {
     for (size_t i = 0; answers && i < ids.size(); ++i) {
       std::optional<service::KnownId>& known = looked_up_[ids[i].value.canonical().text()];
       if (const auto& answer = (*answers)[i])
-        known = {ids[i],          answer->content,  answer->position,
-                 answer->time_ms, answer->executed, answer->is_in_window};
+        known = {ids[i], answer->content, answer->position, answer->time_ms, answer->executed};
     }
   }
 
@@ -79,7 +81,6 @@ class RemoteKnownIds final : public service::KnownIds {
   }
 
   Result<service::FileTags> list_files() override {
-    if (!book_.has_file_commands()) return service::FileTags{{service::kAnyFile, 0}};
     const auto reply = book_.client().call({.words = {"CASBOOK.FILETAGS"}, .is_search = true});
     return read_reply(reply, [](ReplyPart pairs) {
       service::FileTags tags;
@@ -121,9 +122,7 @@ class RemoteKnownIds final : public service::KnownIds {
       const auto next = read_reply(reply, [&](ReplyPart page) {
         for (const ReplyPart& part : page["payments"].items())
           payments.push_back(book_.directory().read_payment_details(part));
-        // A gateway of release 0.3 does not report gaps.
-        if (page.has("gap_lsn") && page["gap_lsn"].number() > gap.last_lsn)
-          gap = {page["gap_lsn"].number(), page["gap_in_archive"].flag()};
+        gap.last_lsn = std::max(gap.last_lsn, page["gap_lsn"].number());
         return read_next_position(page, cursor);
       });
       if (!next) return next.error();
@@ -146,6 +145,14 @@ class RemoteKnownIds final : public service::KnownIds {
 
 }  // namespace
 
+Result<bool> RemoteService::may_lack_ids() {
+  for (const auto& reply : ask_groups({{"CASBOOK.BOOK"}})) {
+    auto lacks = read_reply(reply, [](ReplyPart facts) { return facts["may_lack_ids"].flag(); });
+    if (!lacks || *lacks) return lacks;
+  }
+  return false;
+}
+
 std::unique_ptr<service::KnownIds> RemoteService::open_known_ids() {
   CASBOOK_ASSERT(reads_all() && !is_sharded());
   return std::make_unique<RemoteKnownIds>(*this);
@@ -153,10 +160,7 @@ std::unique_ptr<service::KnownIds> RemoteService::open_known_ids() {
 
 Result<std::vector<book::FileBlock>> RemoteService::read_file_blocks(book::FileBlockKey first,
                                                                      size_t count_max) {
-  if (!has_file_commands() || is_sharded())
-    return base::error_of(Code::format_older,
-                          "a record of payment files needs a gateway of release 0.4 or later, "
-                          "and a book that is not sharded");
+  if (is_sharded()) return no_sharded_record();
   if (!reads_all())
     return base::error_of(Code::no_permission,
                           "the record of payment files needs the permission read for everything");
@@ -181,7 +185,7 @@ Result<std::vector<book::FileBlock>> RemoteService::read_file_blocks(book::FileB
 }
 
 Result<void> RemoteService::write_file_blocks(book::FileBlockKey first, std::string_view bytes) {
-  if (!has_file_commands() || is_sharded()) return Code::format_older;
+  if (is_sharded()) return no_sharded_record();
   // Under a quota, the next request waits until this many commits are paid off.
   constexpr size_t kCommitsInRequest = 32;
   const size_t count = std::min(kCommitsInRequest * book::kFileBlocksInCommit,

@@ -32,9 +32,9 @@ Core::Core(std::unique_ptr<arena::Mapping> mapped)
 namespace {
 
 Result<std::shared_ptr<Core>> try_open_core(const std::string& directory, std::string_view name,
-                                            arena::Access access) {
+                                            arena::Access access, arena::Layouts layouts) {
   base::arm_fault_from_environment();
-  auto mapping = arena::attach(directory, std::string(name), access);
+  auto mapping = arena::attach(directory, std::string(name), access, layouts);
   if (!mapping) return mapping.error();
   if (const char* fault = commit::Store::fault_of(**mapping))
     return Error{Code::damaged, false, 0, 0, fault};
@@ -54,10 +54,10 @@ Result<std::shared_ptr<Core>> try_open_core(const std::string& directory, std::s
 
 // The proof of life opens the file a second time, and a daemon may exchange it in between.
 Result<std::shared_ptr<Core>> open_core(const std::string& directory, std::string_view name,
-                                        arena::Access access) {
+                                        arena::Access access, arena::Layouts layouts) {
   constexpr int kAttemptsMax = 100;
   for (int attempt = 1;; ++attempt) {
-    auto core = try_open_core(directory, name, access);
+    auto core = try_open_core(directory, name, access, layouts);
     if (core || core.error().code != Code::book_moved || attempt == kAttemptsMax) return core;
   }
 }
@@ -106,7 +106,7 @@ Result<Session> Book::open_session(std::optional<Level> level) {
 
 namespace {
 
-// A follower that forwards may not have applied the opening yet, and its caller may want to pay.
+// A follower may not have applied the opening yet, and its caller may want to pay.
 template <class Find>
 auto find_opened(BookAccess::Impl& book, Find find) {
   const auto look = [&](const api::Core& core) -> decltype(find(core)) {
@@ -225,8 +225,7 @@ Result<LogReader> Book::read_log(Position from, Level level) const {
   if (core->is_forked()) return Code::forked;
   if (core->is_lost()) return Code::book_moved;
   // A journal that has failed still tells how far it got.
-  if ((level == Level::quorum && !core->store.is_replicated()) ||
-      (level == Level::durable && !log::is_journaled(core->store)))
+  if (level == Level::durable && !log::is_journaled(core->store))
     return api::check_level(*core, level).error();
   return LogReader::Impl::open(core, from, level);
 }

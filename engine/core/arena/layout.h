@@ -17,15 +17,7 @@ namespace casbook::arena {
 
 constexpr uint64_t kMagic = 0x6b6f6f6273616300;  // "\0casbook", little-endian
 // Bump when the meaning or place of any shared byte changes.
-constexpr uint32_t kFormatVersion = 10;
-// Format 9 has no tables that grow in place, amounts of zero or account IDs of more than 40 bytes.
-constexpr uint32_t kFormatVersionExtended = 9;
-// Format 8 has no extensions of payment records (commit/payment_extension.h) and no payment IDs of
-// more than 40 bytes. Its cells are the same, and such a book is used as it is.
-constexpr uint32_t kFormatVersionPrevious = 8;
-// Format 7 has no payment records (commit/payment_record.h) and is else the same: such a book is
-// used as it is, beside processes of the releases that made it.
-constexpr uint32_t kFormatVersionOldest = 7;
+constexpr uint32_t kFormatVersion = 11;
 constexpr uint64_t kPageBytes = 4096;
 constexpr uint64_t kHugePageBytes = 2 * 1024 * 1024;
 
@@ -51,13 +43,12 @@ enum class CellTable : uint32_t {
   directory,  // 256 bytes each: account id -> account
   accounts,   // 64 bytes each: available, held, profile
   profiles,   // 256 bytes each: id, limits, code, user data
-  payments,   // 512 bytes each, 256 in format 7: buckets of payment ids
+  payments,   // 512 bytes each: buckets of payment ids
   leases,     // 512 bytes each
-  holds,      // 256 bytes each; not in format 7, nor in the header: extent_of()
+  holds,      // 256 bytes each; not in the header: extent_of()
   settings,   // 512 bytes each; likewise
   slots,      // the same
-  // 64 bytes each; likewise, and not in the files that release 0.2 made
-  incarnations,
+  incarnations,  // 64 bytes each; likewise
   count
 };
 constexpr uint32_t kCellTableCount = static_cast<uint32_t>(CellTable::count);
@@ -77,13 +68,16 @@ struct CellTableExtent {
 struct Geometry {
   uint64_t accounts, payments, leases, ledgers;
   uint64_t sessions, attachments, records, blocks;  // records: slots of the log ring, a power of 2
-  uint64_t window_ms;
+  uint64_t former_window_ms;  // 0, but in a layout that migration/ has yet to convert
   uint64_t hash_seed;  // of every bucket choice, so that chosen keys cannot share a chain
   uint64_t block_bytes;
-  uint32_t payment_blocks;  // of payment records, behind the other blocks; 0 in format 7
-  uint8_t id_buckets;       // how payment ids stand: commit/id_bucket.h; 0 in format 7
-  uint8_t grows_in_place;   // 1: the limits above are the first ones; 0 before format 10
+  uint32_t payment_blocks;  // of payment records, behind the other blocks
+  uint8_t id_buckets;       // how payment ids stand: commit/id_bucket.h
+  uint8_t grows_in_place;   // 1: the limits above are the first ones
   uint16_t hold_thousands;  // 0: as many holds as go with the payments, see holds_of()
+
+  // No payment is made in any other layout. Its records are only replayed and read.
+  constexpr bool is_converted() const { return former_window_ms == 0; }
 };
 
 static_assert(sizeof(RegionExtent) == 16 && sizeof(CellTableExtent) == 16);
@@ -117,7 +111,7 @@ struct ControlLines {
   alignas(64) base::AtomicU64 tail;          // every LSN below is decided; a hint that only grows
   alignas(64) base::AtomicU64 gate;          // epoch << 1 | open
   alignas(64) base::AtomicPair retention;    // {floor, keep}: LSNs, see commit/retention.h
-  alignas(64) base::AtomicU64 reserved_time;  // of libraries that kept the newest wall clock here
+  alignas(64) base::AtomicU64 reserved_time;
   // The book's last tick that this host has seen, and when: {its position, boot clock in ns}; see
   // book/ids/age.h. Writer: any session, by CAS.
   base::AtomicPair tick_seen;
@@ -145,11 +139,10 @@ static_assert(offsetof(ControlLines, block_cursor) == 256);
 static_assert(offsetof(ControlLines, takeovers) == 320);
 static_assert(offsetof(ControlLines, quarantine) == 384);
 
-// What a cluster's daemon says about calls and reads on a host that does not lead. All are 0 under
-// a daemon of an earlier release. Writer: the daemon.
+// What a cluster's daemon says about calls and reads on a host that does not lead.
+// Writer: the daemon.
 struct ForwardingLines {
-  alignas(64) base::AtomicU64 is_on;  // 1: it forwards calls, see api/forward/README.md
-  base::AtomicU64 is_leader_older;    // 1: the leader's release does not take them
+  alignas(64) uint64_t reserved[2];
   // These two serve callers while the book is being rebuilt. A value stays true for ever.
   base::AtomicU64 committed;   // a position that is durable in the cluster, and may not be here yet
   base::AtomicU64 undone_lsn;  // this file's records from this LSN on are undone
@@ -255,12 +248,12 @@ struct ReplicationLines {
   base::AtomicU64 unicast_fallback;     // 1: multicast is silent, data goes to each node by itself
   base::AtomicU64 dropped_newer;        // of a version that this daemon does not know
   base::AtomicU64 datagram_bytes;       // as large as the paths to all nodes let pass
-  DurationLine wait;                    // of callers for `quorum`; writer: callers
+  DurationLine reserved;
   base::AtomicU64 digests;              // of the leader, that this book was compared with or made
   base::AtomicU64 digest_position;      // of the last of these that was equal, or was made
   base::AtomicU64 member_roles;         // MemberRole of nodes[i]: bits 4i .. 4i + 3
   base::AtomicU64 refused_disks;        // nodes met with another disk than their id had before
-  base::AtomicU64 are_members_current;  // all members run a release after 0.2 (1) or 0.3 (2)
+  base::AtomicU64 reserved_word;
   base::AtomicU64 resize_until_ns;      // of a single host, see api/live_resize.h
 };
 static_assert(std::is_standard_layout_v<ReplicationLines> &&
@@ -269,7 +262,7 @@ static_assert(offsetof(ReplicationLines, quorum) == 64);
 static_assert(offsetof(ReplicationLines, leader_address) == 128);
 static_assert(offsetof(ReplicationLines, nodes) == 192);
 static_assert(offsetof(ReplicationLines, bytes_received) == 416);
-static_assert(offsetof(ReplicationLines, wait) == 512 && sizeof(ReplicationLines) == 768);
+static_assert(offsetof(ReplicationLines, reserved) == 512 && sizeof(ReplicationLines) == 768);
 
 constexpr uint64_t kReplicationOffset = kJournalOffset + sizeof(JournalLines);
 

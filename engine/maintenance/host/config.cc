@@ -20,9 +20,9 @@
 #include "base/hash.h"
 #include "base/probe.h"
 #include "base/quote.h"
-#include "base/window.h"
 #include "journal/format.h"
 #include "maintenance/host/bind_address.h"
+#include "maintenance/host/memory_defaults.h"
 #include "support/listen_address.h"
 #include "transport/udp_address.h"
 
@@ -69,9 +69,6 @@ class Section {
     if (node) table_ = node->as_table();
   }
 
-  bool has(const char* key) const { return table_ && table_->contains(key); }
-  // Accepts a key that stored configurations have, and that has no effect.
-  void ignore(const char* key) { ignored_.emplace_back(key); }
   void text(const char* key, std::string& into) {
     if (const toml::node* node = take(key)) {
       if (const auto value = node->value_exact<std::string>())
@@ -107,16 +104,6 @@ class Section {
       else
         fail(*node, "a whole number", path(key));
     }
-  }
-  void number(const char* key, std::optional<uint64_t>& into) {
-    uint64_t value = 0;
-    number(key, value);
-    if (table_ && table_->contains(key)) into = value;
-  }
-  // Two keys that say one thing in different ways.
-  void refuse_both(const char* key, const char* other) {
-    if (table_ && table_->contains(key) && table_->contains(other))
-      note({path(key), "cannot be combined with " + path(other) + ". Remove one of the two keys"});
   }
   void bytes(const char* key, uint64_t& into) {
     if (const toml::node* node = take(key)) {
@@ -168,7 +155,7 @@ class Section {
       const std::string_view key = entry.first.str();
       const auto is = [key](std::string_view known) { return known == key; };
       if (std::none_of(known_.begin(), known_.end(), is) &&
-          std::none_of(ignored_.begin(), ignored_.end(), is) &&
+          !std::ranges::contains(migration::kDeletedKeys, path(key), &migration::DeletedKey::key) &&
           std::none_of(tables.begin(), tables.end(), is))
         note({path(key), "unknown key, expected one of " + list_known(tables)});
     }
@@ -198,7 +185,7 @@ class Section {
   const toml::table* table_ = nullptr;
   std::string name_;
   MaybeFault& fault_;
-  std::vector<std::string> known_, ignored_;
+  std::vector<std::string> known_;
 };
 
 void read_arena(const toml::table& file, Config& config, MaybeFault& fault) {
@@ -209,10 +196,6 @@ void read_arena(const toml::table& file, Config& config, MaybeFault& fault) {
   arena.text("directory", create.directory);
   arena.number("accounts", create.accounts);
   arena.number("payments", create.payments);
-  arena.number("payments_per_day", create.payments_per_day);
-  arena.refuse_both("payments", "payments_per_day");
-  arena.parsed("window", "a duration like \"90m\", \"30s\" or \"5ms\", or \"forever\"",
-               base::parse_window, create.window);
   arena.number("leases", create.leases);
   arena.number("holds", create.holds);
   arena.number("ledgers", create.ledgers);
@@ -224,7 +207,6 @@ void read_arena(const toml::table& file, Config& config, MaybeFault& fault) {
   arena.parsed("mode", "an octal mode up to 0777 in quotes, like \"0660\"", base::parse_mode, mode);
   arena.refuse_others();
   config.has_mode = mode.has_value();
-  config.omits_window = !arena.has("window");
   if (const toml::table* const table = file["arena"].as_table())
     for (const auto& entry : *table) config.arena_keys.emplace_back(entry.first.str());
   create.mode = mode.value_or(create.mode);
@@ -256,7 +238,6 @@ void read_cluster(const toml::table& file, ClusterConfig& cluster, MaybeFault& f
   section.bytes("lag_soft_bytes", cluster.lag_soft_bytes);
   section.bytes("lag_hard_bytes", cluster.lag_hard_bytes);
   section.bytes("digest_bytes_per_second", cluster.digest_bytes_per_second);
-  section.flag("forward", cluster.forwards);
   section.number("preferred_leader", cluster.preferred_leader);
   section.flag("rebuild_diverged", cluster.rebuilds_diverged);
   section.refuse_others();
@@ -277,11 +258,8 @@ Config read_tables(const toml::table& file, MaybeFault& fault) {
   journal.number("spin_us", config.journal.spin_us);
   journal.flag("direct", config.journal.direct);
   journal.flag("in_memory", config.journal.in_memory);
-  journal.flag("archive", config.journal.archive);
-  config.omits_archive = !journal.has("archive");
   journal.text("cold_directory", config.journal.cold_directory);
   journal.duration("cold_after", config.journal.cold_after);
-  journal.ignore("marker_file");
   journal.refuse_others();
   Section checkpoint(file, "checkpoint", fault);
   checkpoint.bytes("every_bytes", config.checkpoint.every_bytes);
@@ -303,6 +281,8 @@ Config read_tables(const toml::table& file, MaybeFault& fault) {
   Section log(file, "log", fault);
   log.text("level", config.log_level);
   log.refuse_others();
+  for (const migration::DeletedKey& deleted : migration::kDeletedKeys)
+    if (file.at_path(deleted.key)) config.deleted_keys.push_back(deleted);
   return config;
 }
 
@@ -335,13 +315,9 @@ MaybeFault find_out_of(std::span<const Range> ranges) {
 MaybeFault find_out_of_range(const Config& config) {
   constexpr uint64_t kMemoryBytesMin = 1ull << 20, kMemoryBytesMax = 1ull << 46;
   const CreateOptions& create = config.create;
-  if (!base::is_window(create.window))
-    return Fault{"arena.window", std::string("expected ") + base::kWindowsExpected + ", got " +
-                                     base::format_window(create.window)};
   const Range ranges[] = {
       {"arena.accounts", create.accounts, 1, kAccountsMax, as_number},
       {"arena.payments", create.payments, 1, kPaymentsMax, as_number},
-      {"arena.payments_per_day", create.payments_per_day.value_or(1), 1, kPaymentsMax, as_number},
       {"arena.leases", create.leases, 1, kLeasesMax, as_number},
       {"arena.ledgers", create.ledgers, 1, kLedgersMax, as_number},
       {"arena.sessions", create.sessions, 1, kSessionsMax, as_number},
@@ -400,11 +376,6 @@ MaybeFault find_fault_of_binding(const ClusterConfig& cluster) {
                      base::quoted(cluster.bind)};
   if (const std::string why = explain_unreachable(cluster, *bound); !why.empty())
     return Fault{cluster.bind.empty() ? "cluster.nodes" : "cluster.bind", why};
-  const auto group = transport::parse_member_address("", cluster.group);
-  if (cluster.is_multicast && group &&
-      *bound == transport::SocketAddress::parse("0.0.0.0", group->port))
-    return Fault{"cluster.group", "expected another port than " + std::to_string(group->port) +
-                                      ", on which this node listens at all of its addresses"};
   for (const raft::Server& server : cluster.nodes) {
     const auto ip = transport::parse_ip_address("", server.address);
     if (!ip || server.id == cluster.node) continue;
@@ -432,7 +403,7 @@ MaybeFault find_fault_of_cluster(const ClusterConfig& cluster) {
                  "expected the path of a key file. Create one with `casbook cluster keygen FILE`"};
   if (!transport::parse_group_address("", cluster.group))
     return Fault{"cluster.group",
-                 "expected a multicast address with a port, like \"239.192.7.1:7401\", got " +
+                 "expected a multicast address with a port, like \"239.192.7.1:7399\", got " +
                      base::quoted(cluster.group)};
   const Range ranges[] = {
       {"cluster.election_timeout", ms_of(cluster.election_timeout), 50, 60'000, as_duration},
@@ -470,8 +441,6 @@ MaybeFault find_fault(const Config& config) {
     return Fault{"journal.directory", "this key is required. Set it to a directory on a disk"};
   if (const std::string& cold = config.journal.cold_directory; !cold.empty() && cold[0] != '/')
     return Fault{"journal.cold_directory", "expected an absolute path, got " + base::quoted(cold)};
-  if (!config.journal.cold_directory.empty() && !config.journal.archive)
-    return Fault{"journal.cold_directory", "expected journal.archive = true with this key"};
   if (auto fault = find_out_of_range(config)) return fault;
   if (config.journal.segment_bytes % journal::kBlockBytes != 0)
     return Fault{"journal.segment", "expected a multiple of 4KiB, got " +
@@ -536,6 +505,7 @@ Result<Config> read_config(const std::string& path) {
     Config config = read_tables(file, fault);
     if (!fault) fault = find_fault(config);
     if (fault) return fault_in(path, file, *fault);
+    complete_memory_max(config);
     std::ostringstream text;
     text << toml::toml_formatter(file, toml::format_flags::indent_array_elements) << '\n';
     config.text = text.str();

@@ -17,6 +17,7 @@
 #include "maintenance/rebuild/memory_check.h"
 #include "maintenance/rebuild/new_incarnation.h"
 #include "maintenance/rebuild/stale_arena.h"
+#include "migration/book/id_recall.h"
 #include "node/announce.h"
 #include "support/event_log.h"
 
@@ -47,6 +48,22 @@ auto run_patiently(const std::function<bool()>& must_stop, const Step& step) {
       must_stop);
   if (!done) result = done.error();
   return result;
+}
+
+// Every host must recall the same payment IDs, so a conversion that needs the history waits for all
+// of it. Any other one waits only briefly, before it records what is missing as dropped.
+Result<void> gather_history(const std::shared_ptr<api::Core>& former, const PeerRepairs& peers,
+                            const std::function<bool()>& must_stop) {
+  constexpr std::chrono::milliseconds kGatherPause{100};
+  constexpr int kOptionalTries = 20;
+  const auto is_needed = migration::needs_history(former);
+  if (!is_needed) return is_needed.error();
+  for (int tries = 0; *is_needed || tries < kOptionalTries; ++tries) {
+    if (peers.gather_history(former->store, must_stop)) break;
+    if (must_stop()) return Code::wait_cancelled;
+    std::this_thread::sleep_for(kGatherPause);
+  }
+  return {};
 }
 
 }  // namespace
@@ -89,7 +106,7 @@ std::shared_ptr<ServedArena> HostedArena::served() const { return current(); }
 // --- having one ---
 
 Result<std::shared_ptr<HostedArena::Arena>> HostedArena::open_arena() {
-  auto locked = run_patiently([this] { return must_stop(); }, [&] { return lock_arena(config_); });
+  auto locked = run_patiently([this] { return must_stop(); }, [&] { return lock_arena(config_, arena::Layouts::any); });
   if (!locked) return locked.error();
   auto arena = std::make_shared<Arena>(config_, std::move(*locked));
   const uint64_t id = log::journal_of(arena->store()).id;
@@ -115,7 +132,6 @@ Result<void> HostedArena::begin_following(Arena& arena) {
   replicate::announce_leading_until(arena.store(), 1);
   replicate::announce_cluster(arena.store(), cluster_number(config_.cluster), config_.cluster.node);
   replicate::announce_role(arena.store(), ReplicaRole::following);
-  replicate::announce_forwarding(arena.store(), config_.cluster.forwards);
   replicate::announce_tolerated_lag(arena.store(), tolerated_lag_ms_of(config_.cluster));
   arena.publish_state(arena::JournalState::serving);
   arena.begin_service(storage_, state_.journal_id,
@@ -159,7 +175,7 @@ Result<bool> HostedArena::attach() {
 
 Result<void> HostedArena::serve_until_rebuilt(const raft::Log& log) {
   const auto arena = current();
-  if (!arena || arena->replica || !arena->store().is_replicated() || !config_.cluster.forwards) return {};
+  if (!arena || arena->replica || !arena->store().is_replicated()) return {};
   replicate::announce_role(arena->store(), ReplicaRole::sealed);
   arena->awaits_log = true;
   return admit_callers(*arena, log);
@@ -256,7 +272,6 @@ Result<journal::Replayed> HostedArena::replace(const ArenaSource& source, Replic
                                      .node = config_.cluster.node,
                                      .replaced = old ? &old->store() : nullptr,
                                      .role = role,
-                                     .forwards = config_.cluster.forwards,
                                      .tolerated_lag_ms = tolerated_lag_ms_of(config_.cluster)};
   return run_patiently([this] { return must_stop(); },
                        [&] { return build_follower(storage_, source, options); });
@@ -377,11 +392,16 @@ Result<void> HostedArena::apply_resize_order(Arena& arena, const raft::LogEntry&
   if (auto equal = MemoryCheck(arena.store(), storage_, state_.journal_id).compare_idle_book();
       !equal)
     return equal;
+  const bool is_conversion = !arena.mapping().geometry().is_converted() &&
+                             journal::decode_resize_order(entry.body)->former_window_ms == 0;
   const auto write = [&] {
     if (auto removed = remove_damaged_checkpoints_after(storage_, entry.last()); !removed)
       return removed;
+    if (is_conversion)
+      if (auto gathered = gather_history(arena.core(), repairs_, [this] { return must_stop(); }); !gathered)
+        return gathered;
     return checkpoint_resized_book(
-        config_, arena.store(), entry, storage_,
+        config_, arena.core(), entry, storage_,
         {.journal_id = state_.journal_id, .shape = {.founding_digest = founding_digest_}});
   };
   const auto write_patiently = [&] { return run_patiently([this] { return must_stop(); }, write); };
@@ -390,6 +410,8 @@ Result<void> HostedArena::apply_resize_order(Arena& arena, const raft::LogEntry&
   was_resized_ = true;
   if (auto rebuilt = rebuild(entry.last()); !rebuilt) return rebuilt;
   move_subscribers(arena.store(), current()->store());
+  if (is_conversion)
+    log_event(Severity::info, "book_upgraded", {{"book", config_.book}, {"format", uint64_t{arena::kFormatVersion}}});
   return {};
 }
 
@@ -504,15 +526,14 @@ void HostedArena::resume_following() {
   replicate::announce_role(arena->store(), ReplicaRole::following);
 }
 
-Result<bool> HostedArena::take(uint64_t from_lsn, uint64_t bytes_max, journal::BodyForm form,
-                               raft::LogEntry& entry) {
+Result<bool> HostedArena::take(uint64_t from_lsn, uint64_t bytes_max, raft::LogEntry& entry) {
   const auto arena = current();
   if (!arena || !arena->replica) return false;
   if (arena->resize_order && arena->resize_order->first_lsn == from_lsn) {
     entry = *arena->resize_order;
     return true;
   }
-  auto taken = arena->replica->take(from_lsn, bytes_max, form);
+  auto taken = arena->replica->take(from_lsn, bytes_max);
   if (!taken) return taken.error();
   if (taken->count == 0) return false;
   entry = std::move(*taken);

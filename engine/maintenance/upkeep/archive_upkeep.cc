@@ -6,6 +6,7 @@
 #include "log/incarnations.h"
 #include "maintenance/host/journal_place.h"
 #include "maintenance/host/troubles.h"
+#include "maintenance/upkeep/disk_forecast.h"
 #include "spill/spare_runs.h"
 
 namespace casbook::daemon {
@@ -20,6 +21,7 @@ constexpr int64_t kUpkeepRetryNs = 1'000'000'000;
 ArchiveUpkeep::~ArchiveUpkeep() {
   job_.stop();
   clear_trouble("archive_not_tidied");
+  publish_disk_forecast({});
 }
 
 void ArchiveUpkeep::begin_if_due() {
@@ -29,11 +31,6 @@ void ArchiveUpkeep::begin_if_due() {
   const std::array checkpoint{lines.checkpoint_ms.load_relaxed(),
                               lines.checkpoint_asked.load_relaxed(),
                               lines.checkpoint_answered.load_relaxed()};
-  // Without the key there is seldom an archive, so the start takes no thread for one.
-  if (due_ns_ == 0 && !config_.archive) {
-    checkpoint_ = checkpoint;
-    due_ns_ = base::monotonic_ns() + kUpkeepRestNs;
-  }
   if (checkpoint == checkpoint_ && base::monotonic_ns() < due_ns_) return;
   job_.begin([this, checkpoint] {
     checkpoint_ = checkpoint;
@@ -62,6 +59,8 @@ Result<void> ArchiveUpkeep::compact() {
   const auto listing = catalog_->list_afresh();
   if (!listing) return listing.error();
   const history::StoredRecords& stored = (*listing)->stored();
+  publish_disk_forecast(
+      forecast_disks(list_growing_folders(directory, stored, base::wall_clock_ms())));
   if (cold) cold = stored.cold_state();
   const auto keep_spare_runs = [&] {
     return spill::keep_spare_runs(catalog_->core()->store, directory, stored.dropped_lsn(),

@@ -12,7 +12,7 @@ struct FoundPayment {
 };
 
 // Asks for the payments with that ID that have credited the account: the latest of each payer's
-// slot. Release 0.3 sends only the first three fields, and at most one payment.
+// slot.
 struct FindPayment {
   using Answer = FoundPayment;
   ExternalId id, account;
@@ -86,14 +86,6 @@ struct ReadPastBalance {
 
 // The rest is for the removal of a group, which inheritance.h describes.
 
-struct HistorySettings {
-  bool has_archive = false;
-};
-
-struct DescribeHistory {
-  using Answer = HistorySettings;
-};
-
 // What one inherited record says.
 struct InheritedRecord {
   enum class Kind { payment, internal_step, handover, opening, gap, end } kind = Kind::payment;
@@ -105,7 +97,8 @@ struct InheritedRecord {
   book::Handover handover{};
 };
 
-// These define a stored format, which can grow only as messages do. Errors: damaged.
+// These define a stored format, which includes the fields of PastPayment and Handover. Those must
+// stay readable whatever kGroupProtocol is. Errors: damaged.
 std::vector<std::byte> encode(const InheritedRecord& inherited_record);
 Result<InheritedRecord> decode_inherited_record(std::span<const std::byte> bytes);
 

@@ -2,7 +2,7 @@
 // layout, and later ones to the new (node/PROTOCOL.md, section 22).
 //
 // It is alone in its entry, and is never stored in an arena. Its only change names an impossible
-// cell, so that a release that does not know it cannot apply it. FORMAT.md has the encoding.
+// cell, so that no replay can apply it by mistake. FORMAT.md has the encoding.
 #pragma once
 
 #include <optional>
@@ -12,17 +12,18 @@
 
 namespace casbook::journal {
 
-// Use a new kind if the meaning of a field or the result of book::migrate_book() changes.
+// Use a new kind if the meaning of a field or the result of book::copy_book() changes.
 constexpr auto kResizeKind = static_cast<log::Kind>(66);
 
 // The notes of the record.
 struct ResizeOrder {
-  uint64_t accounts, payments, leases, ledgers, window_ms;
+  uint64_t accounts, payments, leases, ledgers;
+  uint64_t former_window_ms;   // as in arena::Geometry
   uint64_t sessions, records;  // with 0, each host keeps its own value
-  int64_t date_ms;             // with `horizon`, the book::MigrationTime
-  uint64_t horizon;
-  uint64_t layout_digest;  // digest_cell_layout() of the result
-  uint64_t holds;          // with 0, it is derived from `payments`
+  int64_t date_ms;             // for book::copy_book()
+  uint64_t former_horizon;     // 0 unless there is a former window
+  uint64_t layout_digest;      // digest_cell_layout() of the result
+  uint64_t holds;              // with 0, it is derived from `payments`
 };
 static_assert(sizeof(ResizeOrder) == 88 && std::has_unique_object_representations_v<ResizeOrder>);
 

@@ -1,6 +1,8 @@
 """Adapts scripts/harness to unittest: a base class, hosts with the book "till", and shared fixtures."""
 import datetime
+import errno
 import os
+import re
 import shutil
 import signal
 import sys
@@ -8,6 +10,7 @@ import time
 import unittest
 import urllib.request
 from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
 ROOT = Path(__file__).resolve().parents[3]
 BUILD = Path(os.environ.get("CASBOOK_BUILD", ROOT / "build/release")).resolve()
@@ -23,6 +26,9 @@ from harness.host import Gateway
 from harness.polling import PATIENCE, until
 from harness.process import Process, run
 from harness.workspace import make_folder
+
+if TYPE_CHECKING:
+    from casbook import Client, Error
 
 # The tests import these names from here.
 __all__ = ["PATIENCE", "REDIS_PORT", "Etcd", "Gateway", "Group", "Process", "own_address", "run", "until",
@@ -66,6 +72,28 @@ class Host(harness.host.Host):
         self.start()
         self.program, self.env = former
 
+    def open_client(self, level: str = "durable", **options: Any) -> "Client":
+        """Opens the book by its name. A book without a daemon needs the level "memory"."""
+        from casbook import Client, Level
+
+        return Client(self.book, directory=self.shm, level=Level[level.upper()], **options)
+
+    def call_session(self, *words: object, code: int | None = 0) -> str:
+        """Returns what tests/python/session_calls.cc prints."""
+        return str(run(BUILD / "tests/python/session_calls", self.shm, self.book, *words, code=code).stdout)
+
+    def lose_history(self) -> None:
+        """Leaves the book of a single host without any of its records so far. The daemon is stopped afterwards."""
+        for _ in range(3):  # Each round takes a checkpoint, empties the ring and begins a segment.
+            self.daemon.stop()
+            self.clear_shm()
+            self.start()
+        self.daemon.stop()
+        files = list(self.journal.glob("archive/records-*"))
+        assert files, self.daemon.said()
+        for file in files:
+            file.unlink()
+
     def require_password(self) -> None:
         """Configures PASSWORD as that of the page and the metrics. Call it before start()."""
         file = write_secret(self.folder / "page.password", PASSWORD + "\n")
@@ -105,6 +133,12 @@ def payment(id: object, level: str = "--durable --timeout 30s", to: str = "alice
 LARGE_PAYMENT = "pay till --id large --debit bank --credit alice --amount 76543219.87 --ledger EUR --durable"
 
 
+def find_obstacle(error: "Error") -> str:
+    """Returns the code that has held a request up, even if its timeout came in the middle of another attempt."""
+    earlier = re.search(r"an attempt failed with (\w+)", str(error))
+    return earlier[1] if earlier else str(error.code)
+
+
 def mark_time() -> str:
     """Returns a time that no record has."""
     time.sleep(0.02)
@@ -113,15 +147,35 @@ def mark_time() -> str:
     return now
 
 
+def read_extents(path: Path) -> dict[int, bytes]:
+    """Returns a file's data by offset. It skips the holes, which are many gigabytes in a book that can grow."""
+    extents, end = {}, 0
+    with path.open("rb") as file:
+        while True:
+            try:
+                start = os.lseek(file.fileno(), end, os.SEEK_DATA)
+            except OSError as error:
+                assert error.errno == errno.ENXIO, error
+                return extents
+            end = os.lseek(file.fileno(), start, os.SEEK_HOLE)
+            extents[start] = os.pread(file.fileno(), end - start, start)
+
+
+def find_offsets(path: Path, wanted: bytes) -> list[int]:
+    return [start + found.start() for start, data in read_extents(path).items()
+            for found in re.finditer(re.escape(wanted), data)]
+
+
 def find_amount(host: Host, shown_by: str) -> int:
     """Returns the offset in the book's file of the amount 76543219.87 that this command prints."""
-    until(lambda: "76543219.87" in host.run(shown_by, None).stdout)
+    until(lambda: "76543219.87" in host.run(f"{shown_by} --memory", None).stdout)
     # The search changes bytes, so it works on a copy that no daemon compares.
     copy = host.scene.make_folder("/dev/shm") / "casbook.till"
-    image = (host.shm / copy.name).read_bytes()
-    copy.write_bytes(image)
-    at = -1
-    while (at := image.find((7654321987).to_bytes(8, "little"), at + 1)) >= 0:
+    with copy.open("wb") as file:
+        file.truncate((host.shm / copy.name).stat().st_size)
+        for start, data in read_extents(host.shm / copy.name).items():
+            os.pwrite(file.fileno(), data, start)
+    for at in find_offsets(copy, (7654321987).to_bytes(8, "little")):
         flip_bit_at(copy, at)
         if "76543219.87" not in host.run(f"{shown_by} --memory --dir {copy.parent}").stdout:
             return at
@@ -140,16 +194,16 @@ def flip_bit(host: Host, shown_by: str) -> None:
 
 def pay_from_flipped_balance(group: Group) -> Host:
     """After LARGE_PAYMENT, has the leader commit the payment "wrong" from a flipped balance. Returns that host."""
-    from casbook import Book, Level, Payment
+    from casbook import Transfer
 
     at = find_amount(group.leader(), "balance till alice")
     leader = group.leader()
-    with Book.attach("till", leader.shm) as book:
-        wrong = Payment("wrong").debit("bank", 100).credit("alice", 100)
-        book.balance("alice")
+    with leader.open_client("memory") as client:
+        wrong = Transfer("wrong", "EUR").debit("bank", 100).credit("alice", 100)
+        client.read_account("alice")
         leader.daemon.pause()  # or a digest might find the bit first
         flip_bit_at(leader.shm / "casbook.till", at)
-        book.pay(wrong, level=Level.MEMORY)
+        client.pay(wrong)
         leader.daemon.send_signal(signal.SIGCONT)
     for host in group:
         until(lambda: "A diverged book" in host.daemon.said(), host.daemon.said)

@@ -1,10 +1,9 @@
-// The extension of a payment record: its link to the record, its checksum, and earlier formats.
+// The extension of a payment record: its link to the record, and its checksum.
 #include <functional>
 #include <map>
 
 #include <gmock/gmock.h>
 
-#include "arena/header.h"
 #include "log/log_reader.h"
 #include "support/id_table.h"
 
@@ -36,9 +35,8 @@ class Extension : public testing::Test, protected SmallBook {
   // Pays until one payment's record is used again, and at each access meanwhile loads that
   // payment as a late helper would. Counts the results, while the record's status was unchanged.
   std::map<std::string, int> load_until_reused() {
-    // A plain payment takes the first slot of the block. When the block is reused, that slot and
+    // The shop's funding has the first slot of the block. When the block is reused, that slot and
     // the next get one payment, which overwrites the extension but not its record in the third.
-    fund(shop_, 1);
     const uint64_t reference = reference_at(pay(session, 'x'));
     const commit::Instance instance = below_.store.find_instance(reference);
     const auto is_unchanged = [&] { return instance.owns(instance.status->lo.load_relaxed()); };
@@ -100,29 +98,6 @@ TEST_F(Extension, DoesNotReduceTheRingsConfiguredCapacity) {
     const size_t oldest = positions.size() - std::min<size_t>(positions.size(), roomy().records);
     ASSERT_LE(log::log_floor(below_.store), positions[oldest].lsn()) << i;
   }
-}
-
-// Processes of release 0.2 may be attached to such a book.
-TEST_F(Extension, AndLongIdsAreNotUsedInFormat8) {
-  auto& header = *reinterpret_cast<arena::FixedHeader*>(
-      reinterpret_cast<std::byte*>(&below_.store.control()) - arena::kControlOffset);
-  header.format_version = 8;
-  header.checksum = arena::checksum_of(header);
-  Book former = attach();
-  Session other = must(former.open_session());
-  EXPECT_FALSE(commit::is_payment(reference_at(pay(other, 'x'))));
-  const Payment payment =
-      Payment(payment_id(std::string(41, 'x'))).debit(world, 1).credit(shop_, 1);
-  EXPECT_THAT(other.pay(payment).error().message(),
-              testing::EndsWith("need a book of format 9: run casbook upgrade"));
-  EXPECT_EQ(code_of(other.pay_linked({&payment, 1})), Code::format_older);
-  EXPECT_EQ(available(shop_), 2);
-  const Payment named = Payment(fresh_id()).debit(world, 1).credit(shop_, 1).user("till");
-  const Payment held = Payment(fresh_id()).debit(world, 1).user("till");
-  must(other.pay(named));
-  must(other.hold(held, kHoldForever));
-  must(other.void_hold(held.id(), {}, "till"));
-  for (const HistoryLine& line : must(former.history(world))) EXPECT_EQ(line.payment.user(), "");
 }
 
 }  // namespace

@@ -4,7 +4,7 @@
 #include "api/book_impl.h"
 #include "api/forward/call_runner.h"
 #include "api/forward/calls.h"
-#include "base/older_ids.h"
+#include "base/id_spelling.h"
 #include "support/cluster_book.h"
 #include "support/lease_book.h"
 #include "support/sample_calls.h"
@@ -132,7 +132,6 @@ TEST(CallBytes, KeepEveryFormOfAnId) {
     const ExternalId carried = carry(Payment({id})).id().value;
     EXPECT_TRUE(base::is_same_text(carried, id));
     EXPECT_EQ(carried.long_text(), id.long_text());
-    EXPECT_TRUE(base::is_same_text(base::OlderIds::sent(carried), base::OlderIds::sent(id)));
   }
 }
 

@@ -4,7 +4,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "daemon/cluster/host_settings.h"
 #include "maintenance/host/config.h"
+#include "maintenance/host/memory_defaults.h"
 #include "maintenance/upkeep/checkpoints.h"
 #include "support/scratch_directory.h"
 #include "support/small_book.h"
@@ -58,6 +60,90 @@ TEST_F(DaemonConfig, ABookAndAJournalAreEnough) {
   EXPECT_EQ(config.log_level, "info");
 }
 
+TEST_F(DaemonConfig, TheMemoryLimitHasADefaultWhichAZeroAlsoGets) {
+  for (const std::string table : {"", "[arena]\nmemory_max = 0\n"}) {
+    const Config config = must(read(kLeast + table));
+    EXPECT_TRUE(config.omits_memory_max);
+    EXPECT_EQ(config.memory_bytes_max, choose_memory_max("/dev/shm"));
+    EXPECT_GE(config.memory_bytes_max, 1u << 20);
+  }
+  const Config limited = must(read(kLeast + std::string("[arena]\nmemory_max = '3MiB'\n")));
+  EXPECT_FALSE(limited.omits_memory_max);
+  EXPECT_EQ(limited.memory_bytes_max, 3u << 20);
+}
+
+TEST_F(DaemonConfig, HostsMayDifferInTheDefaultOfTheMemoryLimit) {
+  const Config small = must(read(kLeast));
+  Config large = small;
+  large.memory_bytes_max *= 2;
+  EXPECT_EQ(compare_host_settings(small, add_host_settings("", large)), "");
+  large.omits_memory_max = false;
+  EXPECT_THAT(compare_host_settings(small, add_host_settings("", large)),
+              HasSubstr("arena.memory_max"));
+}
+
+TEST_F(DaemonConfig, DeletedKeysAreListedAndOtherwiseIgnored) {
+  EXPECT_TRUE(must(read(kLeast)).deleted_keys.empty());
+  const Config config =
+      must(read(kLeast + std::string("marker_file = '/m'\n[cluster]\nforward = false\n")));
+  ASSERT_EQ(config.deleted_keys.size(), 2u);
+  EXPECT_EQ(config.deleted_keys[0].key, "cluster.forward");
+  EXPECT_EQ(config.deleted_keys[1].key, "journal.marker_file");
+  EXPECT_THAT(refusal(kLeast + std::string("forward = true\n")),
+              HasSubstr("journal.forward: unknown key"));
+}
+
+TEST_F(DaemonConfig, TheKeysOfWindowsAndOfTheArchiveLoadWithoutEffect) {
+  const Config config = must(
+      read(kLeast + std::string("archive = false\n[arena]\nwindow = '36h'\npayments_per_day = 5\n")));
+  EXPECT_EQ(config.create.payments, CreateOptions{}.payments);
+  std::vector<std::string_view> keys;
+  for (const auto& deleted : config.deleted_keys) keys.push_back(deleted.key);
+  EXPECT_THAT(keys, testing::UnorderedElementsAre("arena.payments_per_day", "arena.window", "journal.archive"));
+}
+
+// These are the keys that `casbook init` of any release has written.
+TEST_F(DaemonConfig, AStoredFileOfInitLoads) {
+  const Config config = must(read(R"(
+book = "till"
+[arena]
+directory = "/dev/shm"
+accounts = 16000
+holds = 16000
+leases = 1000
+sessions = 64
+records = 8192
+payments = 500000
+window = "forever"
+memory_max = "2GiB"
+owner = "root"
+group = "root"
+mode = "0660"
+[journal]
+directory = "/var/lib/casbook/till"
+archive = true
+marker_file = "/etc/casbook/till.served"
+[cluster]
+id = "till"
+node = 1
+nodes = [{id = 1, address = "10.0.0.1:7400"}, {id = 2, address = "10.0.0.2:7400"},
+         {id = 3, address = "10.0.0.3:7400"}]
+key_file = "/etc/casbook/till.key"
+forward = true
+rebuild_diverged = true
+mode = "unicast"
+join = true
+[metrics]
+address = "127.0.0.1:9464"
+[gateway]
+listen = ["127.0.0.1:7379"]
+users = "/etc/casbook/till.users"
+)"));
+  EXPECT_EQ(config.memory_bytes_max, uint64_t{2} << 30);
+  EXPECT_FALSE(config.cluster.is_multicast);
+  EXPECT_FALSE(config.deleted_keys.empty());
+}
+
 TEST_F(DaemonConfig, EveryKeyIsRead) {
   const Config config = must(read(R"(
 book = "till"
@@ -65,7 +151,6 @@ book = "till"
 directory = "/mnt/huge"
 accounts = 1000
 payments = 2000
-window = "36h"
 leases = 3
 ledgers = 4
 sessions = 5
@@ -90,7 +175,6 @@ level = "warn"
   EXPECT_EQ(config.create.directory, "/mnt/huge");
   EXPECT_EQ(config.create.accounts, 1000u);
   EXPECT_EQ(config.create.payments, 2000u);
-  EXPECT_EQ(config.create.window, std::chrono::hours(36));
   EXPECT_EQ(config.create.leases, 3u);
   EXPECT_EQ(config.create.ledgers, 4u);
   EXPECT_EQ(config.create.sessions, 5u);
@@ -118,13 +202,7 @@ TEST_F(DaemonConfig, ARefusalNamesFileLineKeyAndWhatWasExpected) {
       {"[arena]\naccounts = -1\n", ":5: arena.accounts: expected a whole number, got -1"},
       {"[arena]\naccounts = 1.5\n", ":5: arena.accounts: expected a whole number"},
       {"[arena]\naccounts = 0\n", ":5: arena.accounts: expected 1 to 268435456, got 0"},
-      {"[arena]\npayments_per_day = 0\n", ":5: arena.payments_per_day: expected 1 to"},
-      {"[arena]\npayments = 5\npayments_per_day = 5\n",
-       ":5: arena.payments: cannot be combined with arena.payments_per_day"},
       {"[arena]\nsessions = 1025\n", ":5: arena.sessions: expected 1 to 1024, got 1025"},
-      {"[arena]\nwindow = \"10\"\n", ":5: arena.window: expected a duration like"},
-      {"[arena]\nwindow = \"10ms\"\n",
-       ":5: arena.window: expected 1s to 36600d, or forever, got 10ms"},
       {"[arena]\nmode = 640\n", ":5: arena.mode: expected an octal mode"},
       {"[arena]\nmode = \"0999\"\n", ":5: arena.mode: expected an octal mode"},
       {"[arena]\nowner = \"no such user\"\n", ":5: arena.owner: expected the name or number"},
@@ -183,7 +261,8 @@ TEST_F(DaemonConfig, HostsOfAClusterAreRead) {
   EXPECT_EQ(least.nodes[2].address, "10.0.0.3:7400");
   EXPECT_EQ(least.key_file, "/etc/till.key");
   EXPECT_TRUE(least.is_multicast);
-  EXPECT_EQ(least.group, "239.192.7.1:7401");
+  EXPECT_EQ(least.group, "239.192.7.1:7399");
+  EXPECT_TRUE(least.rebuilds_diverged);
   EXPECT_EQ(least.interface, "");
   EXPECT_EQ(least.election_timeout, milliseconds(150));
   EXPECT_EQ(least.heartbeat, milliseconds(30));
@@ -295,7 +374,7 @@ TEST_F(DaemonConfig, NodesAreThreeOrFiveThatDiffer) {
       {list_of_nodes({{1, one}, {2, two}, {3, "10.0.0.256:7400"}}), "expected a host name"},
       {list_of_nodes({{1, one}, {2, two}, {3, "host 3:7400"}}), "expected a host name"},
       {list_of_nodes({{1, one}, {2, two}, {3, "[::1]:7400"}}),
-       "[::1]:7400 is an IPv6 address, but multicast works over IPv4 only. Set mode = \"unicast\""},
+       "[::1]:7400 cannot be reached from 10.0.0.1:7400"},
       {list_of_nodes({{1, one}, {2, "host:7400"}, {3, "HOST:7400"}}),
        "each node needs its own ID and address, but node 3"},
   };

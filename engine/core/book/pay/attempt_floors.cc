@@ -25,8 +25,7 @@ class FloorBuckets {
       : store_(store), tables_(tables) {
     CASBOOK_ASSERT(tables.payment_buckets() >= kCount);
     key_.form.take(id.value);
-    place_id(key_, tables.id_bucket(), tables.payment_buckets(),
-             store.mapping().geometry().hash_seed);
+    place_id(key_, tables.payment_buckets(), store.mapping().geometry().hash_seed);
   }
 
   Unit home() const { return tables_.payments(key_.home); }
@@ -71,9 +70,6 @@ bool is_stamp_stale_slow(log::LogWriter& writer, const Tables& tables, const Pay
   if (position.term() != store.control().gate.load_acquire() >> 1) return true;  // [gate]
   const SlotTable slots(store);
   if (slots.version() > position.value && (!slot || slots.changed_at(*slot) > position))
-    return true;
-  if (commit::peek_word(store, tables.book(), kAge).version > position.value &&
-      Age(store, tables).peek_forgotten_horizon() > position.value)
     return true;
   // Reading the home first completes a commit that has locked it.
   const FloorBuckets buckets(store, tables, id);

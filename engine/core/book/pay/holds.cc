@@ -69,7 +69,7 @@ Result<HoldCell> Holds::take_cell(WriteSet& set, const HoldKey& key, const HoldC
     has_met_spillable |= cell.is_spillable();
     // Otherwise a due hold would keep its cell until a payment needs its money.
     if (cell.is_open() && is_due(cell)) (void)try_end(cell, HoldState::expired);
-    return table_.is_free(cell, age_.horizon()) && !is_taken_in(set, cell);
+    return table_.is_free(cell) && !is_taken_in(set, cell);
   };
   if (HoldCell cell; const auto at = table_.find_room(key, cell, is_usable)) {
     for (uint32_t word = 0; word < kReach; ++word)
@@ -147,8 +147,7 @@ Result<void> Holds::add_id_text(WriteSet& set, const PaymentId& id, Room room) {
 void Holds::add_update(WriteSet& set, const HoldCell& hold, const HoldCell& after,
                        std::optional<std::chrono::milliseconds> ttl) const {
   CASBOOK_ASSERT(hold.is_open());
-  // Release 0.2 takes the version of the amount for the position at which the hold was placed.
-  // Any other word makes the commit depend on the cell just as well.
+  // This word is always written, so that the commit depends on the cell.
   put(set, hold, kHoldCaptured, after.image.value[kHoldCaptured]);
   if (after.amount() != hold.amount()) put(set, hold, kHoldAmount, after.image.value[kHoldAmount]);
   if (ttl) put(set, hold, kHoldDue, due_after(*ttl));
@@ -222,9 +221,6 @@ Result<bool> Holds::try_end(const HoldCell& hold, HoldState state, std::string_v
 
 Result<HoldInfo> Holds::void_hold(const PaymentId& id, std::string_view user, PayerSlot slot) {
   if (const char* defect = defect_of_user(user)) return base::bad_argument(defect);
-  const Result<bool> names_user = user.empty() ? false : admit_users(writer_, tables_);
-  if (!names_user) return names_user.error();
-  if (!*names_user) user = {};
   // Progress: another round follows a commit on the account's holds, this one's or another's.
   for (bool has_ended_it = false;;) {
     const auto found = table_.recall_hold(id, slot);

@@ -198,7 +198,7 @@ Result<void> check_answered_together(std::span<const std::optional<IdAnswer>> an
 Result<void> check_retried_ledgers(const Payment& retry, const IdAnswer& first,
                                    const std::function<uint64_t(uint32_t)>& read_traits);
 
-// Returns the answer to a retry of an existing hold, whose id may have left the window.
+// Returns the answer to a retry of an existing hold.
 IdAnswer answer_of_hold(const HoldCell& hold);
 // A hold that was placed before its book joined keeps a content made of that book's handles. After
 // a move that content cannot be compared, so the fields that the hold's cell has decide.
@@ -217,8 +217,8 @@ Posting posting_of(const HoldEffect& effect);
 // A hold that was voided or has expired may be voided again, which changes nothing.
 // Errors: hold_missing, bad_argument, hold_ended.
 Result<void> judge_void(const HoldCell& hold, const PaymentId& id);
-// Checks that the money of an open hold fits into its account. Only a book that release 0.2 has
-// written can fail this. Errors: amount_overflow.
+// Checks that the money of an open hold fits into its account. Only a hold of a converted book
+// can fail this. Errors: amount_overflow.
 Result<void> judge_return(const HoldCell& hold, Amount available);
 
 Error hold_missing(const PaymentId& id);

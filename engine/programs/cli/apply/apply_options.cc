@@ -79,19 +79,6 @@ void add_overruling_options(CLI::App& command, ApplyArguments& arguments) {
       ->type_name("NAME")
       ->allow_extra_args(false);
   add_accept_option(command, arguments.accepted);
-  command.add_flag_function(
-      "--strict",
-      [](int64_t count) {
-        if (count <= 0)
-          throw CLI::ValidationError(
-              "--strict", "every run is strict. Confirm one file with --accept or --repeats");
-      },
-      "Has no effect: every run refuses a file with a doubt");
-  command
-      .add_option("--paid-before", arguments.paid_before,
-                  "What to do with paid rows whose IDs a book with a finite window has forgotten")
-      ->check(CLI::IsMember({"refuse", "skip", "pay"}))
-      ->default_str("refuse");
 }
 
 bool is_stream(const std::string& path) {
@@ -164,8 +151,6 @@ void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
       .add_option("--save-template", arguments.saved_template,
                   "Save the options that say how FILE is read")
       ->type_name("PATH");
-  add_whole_number(command, "--processes", arguments.processes,
-                   "Has no effect: one process pays the rows in order");
   CLI::Option* open = command.add_flag("--open-accounts", arguments.plan.opens_accounts,
                                        "Open each missing payee, in the ledger of its row");
   add_limit(command, "--min-available", arguments.limits.min_available,
@@ -201,11 +186,9 @@ void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
                 {"--column", "--ignore-column", "--header", "--decimal", "--units", "--dates",
                  "--encoding", "--bank-codes", "--pay-status", "--debit", "--ledger", "--batch",
                  "--template", "--save-template"});
-  group_options(command, "Options that overrule a refusal",
-                {"--last-row-complete", "--new-message", "--repeats", "--accept", "--paid-before",
-                 "--ids-as-written"});
-  group_options(command, "",
-                {"--processes", "--strict"});  // They are accepted for scripts of earlier releases.
+  group_options(
+      command, "Options that overrule a refusal",
+      {"--last-row-complete", "--new-message", "--repeats", "--accept", "--ids-as-written"});
 }
 
 std::string name_table(const std::string& path) {
@@ -225,9 +208,6 @@ std::string find_rejects_path(const ApplyArguments& arguments) {
 }
 
 Result<void> check_apply_arguments(const ApplyArguments& arguments) {
-  constexpr uint64_t kProcessesMax = 256;
-  if (arguments.processes < 1 || arguments.processes > kProcessesMax)
-    return base::bad_argument("--processes: expected 1 to " + std::to_string(kProcessesMax));
   const std::chrono::milliseconds wait = arguments.level.timeout;
   if (wait < std::chrono::milliseconds(100) || wait > std::chrono::hours(24))
     return base::bad_argument("--wait: expected 100ms to 24h");

@@ -22,9 +22,8 @@ Error describe_silence(const std::vector<HistorySource>& sources) {
   for (const HistorySource& source : sources)
     if (!source.stored_ranges)
       silent += (silent.empty() ? "node " : ", node ") + std::to_string(source.peer.id);
-  return base::error_of(Code::past_missing,
-                        "the rest may be on a host that is down or runs an earlier release: " +
-                            silent + ". Start, upgrade or remove it");
+  return base::error_of(Code::past_missing, "the rest may be on a host that is down: " + silent +
+                                                ". Start or remove it");
 }
 
 }  // namespace
@@ -117,6 +116,7 @@ PeerRepairs ClusterHistory::offer_repairs() {
                                    node.state.journal_id, after);
   };
   repairs.repair_history = std::bind_front(&ClusterHistory::repair, this);
+  repairs.gather_history = std::bind_front(&ClusterHistory::gather, this);
   repairs.note_damaged_history = [this](history::RangeSet damaged) {
     const std::lock_guard lock(mutex_);
     own_.damaged = std::move(damaged);
@@ -138,11 +138,23 @@ Result<void> ClusterHistory::repair(const DamagedHistory& damaged,
                       : fill_gap(fetch, damaged.records);
 }
 
+Result<void> ClusterHistory::gather(const commit::Store& book, const MustStop& must_stop) {
+  Error starting = base::error_of(Code::past_missing, "a host does not know yet what is committed");
+  if (describe_own().committed.value == 0) return starting;
+  const auto own = ask({config_.cluster.node, ""}, must_stop);
+  if (!own) return own.error();
+  const history::RangeSet gaps = own->list_gaps();
+  if (gaps.empty()) return {};
+  // Such a host would offer less than it has.
+  for (const HistorySource& source : ask_other_members(must_stop))
+    if (source.stored_ranges && source.stored_ranges->committed_lsn < gaps.back().last)
+      return starting;
+  return complete(*own, history::Lineage(book), false);
+}
+
 void ClusterHistory::run_round(const history::Lineage& lineage) {
-  const auto own = history::is_archive_active(catch_up_.node().storage->describe())
-                       ? ask({config_.cluster.node, ""}, [] { return false; })
-                       : history::StoredRanges{};
-  const Result<void> done = own ? complete(*own, lineage) : own.error();
+  const auto own = ask({config_.cluster.node, ""}, [] { return false; });
+  const Result<void> done = own ? complete(*own, lineage, pause_ns_ == 0) : own.error();
   if (job_.must_stop()) return;
   if (done) clear_trouble("history_incomplete");
   // Other troubles report a history that cannot be listed.
@@ -153,11 +165,12 @@ void ClusterHistory::run_round(const history::Lineage& lineage) {
 
 // It also asks for absent records, because an operator may have put them back on one host.
 Result<void> ClusterHistory::complete(const history::StoredRanges& own,
-                                      const history::Lineage& lineage) {
+                                      const history::Lineage& lineage, bool is_first_try) {
+  const std::lock_guard completing(completing_);
   const history::RangeSet gaps = own.list_gaps();
   if (gaps.empty() && own.absent.empty()) return {};
   const auto warn_unless_absent = [&](const history::RangeSet& absent) {
-    if (pause_ns_ == 0 && !history::subtract_ranges(gaps, absent).empty())
+    if (is_first_try && !history::subtract_ranges(gaps, absent).empty())
       report_incomplete_history();
   };
   warn_unless_absent(own.absent);

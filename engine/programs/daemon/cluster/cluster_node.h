@@ -6,7 +6,7 @@
 //   preparer    the next segment
 //   reader      entries that are on disk alone, for followers that lack them; the file `runs`
 //   worker      the book: applies what is committed, promotes, rebuilds
-//   callers     the calls of this host's processes -> the leader; only with cluster.forward
+//   callers     the calls of this host's processes -> the leader
 //   runner      on the leader, several of these run the calls that were forwarded
 //
 // Each event is handled in the thread in which it occurs, under one mutex; no thread hands over to
@@ -110,13 +110,14 @@ class ClusterNode {
   // In a turn, after any event. An error ends the node.
   void settle(const Result<void>& done);
 
-  // --- cluster_node_resize.cc; the last three under the mutex
+  // --- cluster_node_resize.cc; the last two under the mutex
   Result<Json> handle_resize_request(const Json& request);
+  Result<Json> handle_upgrade_request(const Json& request);
   void grow_tables_if_due(TableGrowth& table_growth);
+  void convert_if_due(const std::shared_ptr<api::Core>& core);
   Result<void> grow_table(const api::Core& core, const GrowthPlan& plan);
   Result<void> reserve_on_peers(const MemoryRequest& request, Reservation needed);
   Result<Position> order_resize(NewLimits limits, Reservation needed);
-  bool may_grow_in_place() const;
   bool is_leading() const;
   Result<void> expect_able_to_resize() const;
 
@@ -187,7 +188,7 @@ class ClusterNode {
   Bell worker_;
   Bell runner_bell_;
   std::vector<base::CallBatch> waiters_answers_;  // for a runner to pass on
-  std::unique_ptr<CallerSocket> callers_;  // null without cluster.forward; it has its own mutex
+  std::unique_ptr<CallerSocket> callers_;  // It has its own mutex
   base::AtomicU64 has_lost_caller_{};      // a hint, read without the mutex
   api::DeadHolders dead_holders_;          // main thread
   Diagnosis diagnosis_{config_, settings_};
@@ -200,6 +201,7 @@ class ClusterNode {
   NodeWitness witness_{config_, storage_, ground_.state};  // the reader's, once that runs
   std::vector<std::thread> threads_;
   std::unique_ptr<ControlSocket> control_;
+  int64_t next_conversion_ns_ = 0;  // main thread
   BackgroundJob growing_{"table-growth", Haste::work};  // main thread
 };
 

@@ -13,7 +13,6 @@ namespace {
 std::vector<std::pair<const char*, std::string>> list_host_settings(const Config& config) {
   const ClusterConfig& cluster = config.cluster;
   return {{"journal.in_memory", config.journal.in_memory ? "true" : "false"},
-          {"journal.archive", config.journal.archive ? "true" : "false"},
           {"cluster.election_timeout", base::format_duration(cluster.election_timeout)},
           {"cluster.heartbeat", base::format_duration(cluster.heartbeat)},
           {"cluster.mode", cluster.is_multicast ? "multicast" : "unicast"},
@@ -22,7 +21,9 @@ std::vector<std::pair<const char*, std::string>> list_host_settings(const Config
           {"cluster.lag_soft_bytes", std::to_string(cluster.lag_soft_bytes)},
           {"cluster.lag_hard_bytes", std::to_string(cluster.lag_hard_bytes)},
           {"cluster.digest_bytes_per_second", std::to_string(cluster.digest_bytes_per_second)},
-          {"arena.memory_max", std::to_string(config.memory_bytes_max)},
+          // The default depends on the host's memory.
+          {"arena.memory_max",
+           config.omits_memory_max ? "default" : std::to_string(config.memory_bytes_max)},
           {"cluster.preferred_leader", std::to_string(cluster.preferred_leader)}};
 }
 

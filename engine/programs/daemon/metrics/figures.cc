@@ -19,6 +19,7 @@
 #include "lease/listing.h"
 #include "maintenance/host/history_lag.h"
 #include "maintenance/host/troubles.h"
+#include "maintenance/upkeep/disk_forecast.h"
 #include "shared/lease_holders.h"
 
 namespace casbook::daemon {
@@ -101,16 +102,10 @@ void add_activity(Figures& figures, const BookActivity& status) {
               seconds(status.lease_wait_longest));
   figures.add("ring_records", "Records currently in the record ring", status.records_held);
   figures.add("ring_records_max", "Capacity of the record ring, in records", status.records_max);
-  figures.add("payments_sustained_per_second",
-              "Payment rate that the window can sustain indefinitely, with IDs of up to 16 bytes",
-              status.payments_per_second_sustained);
   figures.add("payment_window_fill_ratio",
-              "Fraction of the payment ID window in use. At 1, new payments may be refused",
+              "Fraction of the table of payment IDs that is not on disk yet. At 1, new payments "
+              "may be refused",
               status.payments_fill);
-  if (status.payments_full_in)
-    figures.add("payment_window_full_seconds",
-                "Estimated time until the payment ID window is full, at the recent payment rate",
-                seconds(*status.payments_full_in));
   for (const FollowerStatus& follower : status.followers)
     figures.add("follower_lag_records", "Records that a log subscriber has not read yet",
                 follower.lag, {{"follower", follower.name}});
@@ -356,6 +351,9 @@ std::string format_metrics(const std::string& book, const std::shared_ptr<api::C
   add_gateways(figures, context.gateways);
   if (!core) return figures.text();
   add_group(figures, *core, context.cluster_id);
+  figures.add("disk_full_seconds",
+              "Estimated time until the book's history fills its disk, and at most a year",
+              read_published_disk_forecast().count());
   const BookActivity activity = BookAccess::wrap(core).activity();
   const arena::Mapping& mapping = *core->mapping;
   add_activity(figures, activity);
@@ -369,8 +367,6 @@ std::string format_metrics(const std::string& book, const std::shared_ptr<api::C
   add_journal(figures, api::read_journal_status(*core, activity.followers), mapping.journal());
   if (!activity.cluster.clustered) return figures.text();
   add_cluster(figures, activity.cluster);
-  figures.add_durations("quorum_wait_seconds", "Time that a caller waited for the level quorum",
-                        arena::read_durations(mapping.replication().wait));
   return figures.text();
 }
 

@@ -3,6 +3,7 @@
 // that knows no log. CASBOOK_HISTORY_SECONDS (6, for each of two tests) and CASBOOK_SEED choose.
 #include <algorithm>
 #include <random>
+#include <ranges>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -297,6 +298,7 @@ TEST_F(LargeClusterHistories, ReadsThatAreNotConfirmedAreFound) {
 
 constexpr uint32_t kRoundsMax = (HistoryCluster::kAccountsMax - 1) / 2;
 constexpr uint32_t kCallsEach = 7, kCallersThere = 3;  // there: where it leads
+constexpr uint32_t kCallersMax = kCallersThere + kHosts - 1;
 constexpr uint64_t kIds = 8;                           // of a round: most are sent more than once
 
 class SmallClusterHistories : public ClusterHistories {
@@ -316,7 +318,9 @@ class SmallClusterHistories : public ClusterHistories {
     EXPECT_NE(leader, 0u) << cluster->load().all_events();
     if (harm == Harm::harm_leader) cluster->take_logs();
     const uint64_t first = cluster->world().board.count();
-    gate->ready = gate->finished = gate->is_open = gate->is_over = 0;
+    gate->ready = gate->finished = gate->is_open = gate->is_over = gate->may_exit = 0;
+    for (auto& flag : gate->has_finished) flag = false;
+    const uint32_t first_process = processes + 1;
     std::vector<Child> callers;
     for (uint32_t host = 1; host <= kHosts; ++host)
       for (uint32_t i = 0; i < (host == leader ? kCallersThere : 1); ++i)
@@ -328,13 +332,20 @@ class SmallClusterHistories : public ClusterHistories {
     if (harm == Harm::kill_caller) {
       const uint64_t which = leader - 1 + random.below(kCallersThere);
       callers[which].kill_and_wait();
-      ended.insert(static_cast<uint32_t>(processes - callers.size() + 1 + which));
+      ended.insert(static_cast<uint32_t>(first_process + which));
     }
     if (harm == Harm::harm_leader) harm_leader(leader, random, false, 900'000);
     // Callers that reach no leader end with the others.
     await([&] { return gate->finished + ended.size() >= kCallersThere; }, 1);
     look_at_the_end();
     gate->is_over = 1;
+    // A caller that exits frees its bound lease, which a call that is still open could then take.
+    const auto has_finished = [&](uint32_t process) {
+      return ended.contains(process) || gate->has_finished[process % kCallersMax];
+    };
+    const auto started = std::views::iota(first_process, processes + 1);
+    EXPECT_TRUE(await([&] { return std::ranges::all_of(started, has_finished); }));
+    gate->may_exit = 1;
     for (Child& caller : callers) caller.wait();
     ++round;
     return check(first, ended);
@@ -352,7 +363,8 @@ class SmallClusterHistories : public ClusterHistories {
 
  private:
   struct Gate {
-    std::atomic<uint32_t> ready, finished, is_open, is_over;
+    std::atomic<uint32_t> ready, finished, is_open, is_over, may_exit;
+    std::array<std::atomic<bool>, kCallersMax> has_finished;
   };
   Child start(uint32_t host, uint64_t seed, bool is_unconfirmed) {
     return cluster->start_caller(
@@ -369,7 +381,8 @@ class SmallClusterHistories : public ClusterHistories {
           }
           if (left > 0 && gate->is_over == 0) return;
           ++gate->finished;
-          while (gate->is_over == 0) sleep_us(100);
+          gate->has_finished[processes % kCallersMax] = true;
+          while (gate->may_exit == 0) sleep_us(100);
           _exit(0);
         });
   }

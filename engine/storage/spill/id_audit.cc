@@ -15,6 +15,7 @@
 #include "log/durable.h"
 #include "migration/formats/former_cells.h"
 #include "migration/formats/id_spellings.h"
+#include "spill/merged_runs.h"
 #include "spill/record_entries.h"
 #include "spill/run_directory.h"
 
@@ -109,25 +110,15 @@ class IdAuditor {
   }
 
   Result<void> find_duplicates() {
-    std::vector<book::RunCursor> cursors(runs_.begin(), runs_.end());
-    std::multimap<uint64_t, book::RunCursor*> heads;
-    const auto advance = [&](book::RunCursor& cursor) {
-      auto advanced = cursor.advance();
-      if (advanced && !cursor.is_done()) heads.emplace(cursor.entry().hash(hash_seed_), &cursor);
-      return advanced;
-    };
-    for (book::RunCursor& cursor : cursors)
-      if (auto advanced = advance(cursor); !advanced) return advanced;
+    MergedRuns runs(runs_);
+    if (auto opened = runs.open(); !opened) return opened;
     Executions equal;
-    for (auto next = table_.begin(); next != table_.end() || !heads.empty(); equal.clear()) {
-      const uint64_t hash = std::min(next == table_.end() ? UINT64_MAX : next->hash,
-                                     heads.empty() ? UINT64_MAX : heads.begin()->first);
+    const auto keep = [&](const SpillEntry& entry) { add(equal, entry); };
+    for (auto next = table_.begin(); next != table_.end() || !runs.is_done(); equal.clear()) {
+      const uint64_t hash =
+          std::min(next == table_.end() ? UINT64_MAX : next->hash, runs.next_hash());
       for (; next != table_.end() && next->hash == hash; ++next) equal.push_back(*next);
-      while (!heads.empty() && heads.begin()->first == hash) {
-        book::RunCursor& cursor = *heads.extract(heads.begin()).mapped();
-        add(equal, cursor.entry());
-        if (auto advanced = advance(cursor); !advanced) return advanced;
-      }
+      if (auto taken = runs.take(hash, keep); !taken) return taken;
       for (size_t i = 0; i < equal.size(); ++i) {
         if (meet(equal[i], std::span(equal).first(i)) == Met::itself) continue;
         ++audit_.ids;

@@ -1,6 +1,7 @@
 // Sends one random sequence of requests to a single book and to three groups, with slot moves,
 // kills, a restore and group removals. Payers in different slots often use the same IDs. That is a
 // conflict only within a group, so the single book receives the IDs with a prefix.
+#include <cmath>
 #include <filesystem>
 #include <numeric>
 
@@ -10,6 +11,7 @@
 
 #include "api/payment_search.h"
 #include "machine/support/deployment.h"
+#include "machine/support/seeded_runs.h"
 #include "machine/support/simulation.h"
 #include "protocol/statement_search.h"
 #include "support/run_settings.h"
@@ -456,6 +458,55 @@ TEST(ThreeGroups, AnswerAsOneBookDoes) {
        {"move", "strike", "shared ID", "halves compared", "repaired payment", "refund executed",
         "refund refund_exceeded", "duplicate payment_conflict"})
     EXPECT_GT(counts[event], 0u) << event;
+}
+
+// In the sample, these IDs expired in groups 1 and 2 before their slots came to group 3.
+void retry_left_ids(Deployment& groups, const StoredSample& sample) {
+  const auto retry = [&](const char* id, const Legs& legs, const std::string& expected) {
+    if (scheduler().random().one_in(2)) groups.strike();
+    const Request request{*PaymentId::parse(id), legs.front().first, legs};
+    const std::string outcome = groups.call(request.payer, [request](Gateway& gateway) {
+      const auto answer = submit(gateway, request);
+      if (!answer && answer.error().code == Code::slot_moving) note("awaited");
+      return tell_outcome(answer);
+    });
+    require(outcome == expected, std::string(id) + " has the outcome " + outcome);
+  };
+  for (int round = 0; round < 2; ++round) {
+    retry("near", {{"bank", -1}, {"bob", 1}}, "payment_conflict");
+    retry("early", {{"bank", -500}, {"bob", 500}}, "executed");
+    retry("across", {{"bank", -1}, {"alice", 1}}, "payment_conflict");
+    retry("order", {{"bob", -500}, {"shop", 500}}, "executed");
+    retry("twice", {{"bank", -100}, {"shop", 100}}, "executed");
+    groups.await_strikes();
+    groups.move("bank", 1);
+    groups.await_moves();
+  }
+  for (const auto& [name, stored] : sample.answers().at("balances").items()) {
+    const auto read = [&](const char* field) {
+      return std::to_string(std::llround(100 * std::stod(stored.at(field).get<std::string>())));
+    };
+    const std::string balance =
+        groups.call(name, [name](Gateway& gateway) { return tell_balance(gateway.book, name); });
+    require(balance == read("available") + "/" + read("held"), name + " has " + balance);
+  }
+}
+
+Outcome convert_stored_groups(uint64_t /*hosts*/, uint64_t seed, base::Mutant mutant) {
+  static const StoredSample sample("left-0.5");
+  static std::optional<Deployment> groups;
+  return simulate(seed, [mutant](const std::string& directory) {
+    base::probes.mutant = mutant;
+    retry_left_ids(groups.emplace(directory, &sample), sample);
+  });
+}
+
+TEST(ConvertedGroups, FetchTheIdsThatTheirSlotsLeftBehind) {
+  expect_sound_runs(convert_stored_groups, 1, 12, {"strike", "awaited", "move"});
+}
+
+TEST(ConvertedGroups, PayingBeforeTheFetchIsFound) {
+  expect_mutant_found(convert_stored_groups, 1, base::Mutant::left_ids_unawaited);
 }
 
 }  // namespace

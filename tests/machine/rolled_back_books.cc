@@ -1,7 +1,4 @@
 // Running clients meet a site whose disks, with their witnesses, have all returned to a snapshot.
-#include <filesystem>
-#include <fstream>
-
 #include <gtest/gtest.h>
 
 #include <casbook/client.h>
@@ -9,42 +6,19 @@
 #include "journal/directory_storage.h"
 #include "machine/support/fault_scene.h"
 #include "machine/support/simulation.h"
+#include "machine/support/snapshot.h"
 #include "support/run_settings.h"
 
 namespace casbook::machine::rolled_back_books_test {
 namespace {
 
-namespace fs = std::filesystem;
 using namespace std::chrono_literals;
-
-// The files of a disk without power, by their paths. A directory has no content.
-using Snapshot = std::map<std::string, std::optional<std::string>>;
-
-Snapshot take_snapshot(Host& host) {
-  Snapshot files;
-  for (const auto& entry : fs::recursive_directory_iterator(host.disk().root())) {
-    auto& content = files[entry.path()];
-    if (entry.is_directory()) continue;
-    content.emplace(entry.file_size(), '\0');
-    std::ifstream(entry.path()).read(content->data(), std::ssize(*content));
-  }
-  return files;
-}
 
 void roll_back(Host& host, const Snapshot& files) {
   for (const std::string& name :
        must(journal::DirectoryStorage::at(host.disk().root()).list(), "list"))
     host.disk().erase(host.disk().root() + "/" + name);
-  for (const auto& [path, content] : files) {
-    const std::string parent = fs::path(path).parent_path();
-    const auto directory =
-        must(journal::DirectoryStorage::open(content ? parent : path, {.direct = false}), path);
-    if (!content) continue;
-    const auto file = must(directory->create(fs::path(path).filename()), path);
-    must(file->write(0, std::as_bytes(std::span(*content))), path);
-    must(file->sync(), path);
-    must(directory->sync_directory(), path);
-  }
+  write_snapshot(host.disk().root(), files);
 }
 
 class Scene {
@@ -60,7 +34,7 @@ class Scene {
     pay_through_all("early");
     cut_power();
     std::vector<Snapshot> snapshots;
-    for (Host& host : site_.hosts()) snapshots.push_back(take_snapshot(host));
+    for (Host& host : site_.hosts()) snapshots.push_back(take_snapshot(host.disk().root()));
     faults_.await_service();
     // None of these loses what was durable, so every client has to go on.
     faults_.run_faults(static_cast<int>(random_.below(3)));

@@ -13,27 +13,28 @@ from harness.wire import Wire, fields
 ACCOUNTS = "alice", "shop", "bob", "bank"
 
 
-class StoredGroups:
-    def install(self):
+class Deployment:
+    def install(self, kind="groups"):
         need("etcd")
-        self.answers = unpack(self, f"groups-{self.release}")
+        self.answers = unpack(self, f"{kind}-{self.release}")
         self.etcd = Etcd(self)
         pair = {"key": "/casbook/layout", "value": json.dumps(self.answers["layout"])}
         body = json.dumps({name: base64.b64encode(text.encode()).decode() for name, text in pair.items()})
         urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"{self.etcd.url}/v3/kv/put", body.encode()).close()
         self.one, self.two = self.hosts = Host(self), Host(self)
-        for number, host in enumerate(self.hosts, 1):
+        for group, host in zip(self.answers["layout"]["groups"], self.hosts, strict=True):
+            number = group["group"]
             take_stored_address(host, number)
             (self.folder / f"journal-{number}").rename(host.journal)
 
-    def start(self):
-        for host in self.hosts:
+    def start(self, *hosts):
+        for host in hosts or self.hosts:
             host.start().start_gateway("--listen", host.gateway_endpoint, "--etcd", self.etcd.url, "--timeout", "50s")
 
     def groups(self, line):
         return self.two.ask(f"groups {line} --etcd {self.etcd.url}", None)[0]
 
-    def ask(self, request):
+    def send(self, request):
         """Follows a redirect, and waits until the groups have met."""
         answers = []
 
@@ -46,11 +47,16 @@ class StoredGroups:
             return not any(code in str(answers[-1]) for code in ("group_unavailable", "CLUSTERDOWN"))
 
         until(attempt, lambda: answers[-1])
-        return fields(answers[-1])
+        return answers[-1]
+
+    def ask(self, request):
+        return fields(self.send(request))
 
     def funds(self):
         return ["{available}/{held}".format(**self.ask(f"CASBOOK.BALANCE {account}")) for account in ACCOUNTS]
 
+
+class StoredGroups(Deployment):
     def test_the_payment_in_transit_arrives_and_no_retry_pays_again(self):
         if self.ran_in_namespaces():
             return
@@ -100,6 +106,45 @@ class WithBackup(StoredGroups):
             self.assertTrue(self.groups(f"{line} --accept-differences")["admitted"])
         self.assertEqual([self.ask(lost[id])["replayed"] for id in self.repairs], [1] * len(self.repairs))
         self.assertEqual(self.funds()[0], "940.00/0.00" if unbooked else "790.00/0.00")
+
+
+class LeftIds(Deployment, Scene):
+    """The IDs of bank and bob expired in group 1 and in the removed group 2, before their slots came to group 3."""
+    release = "0.5"
+
+    def expect_first_answers(self):
+        sent = {stage: [each["request"] for each in self.answers["requests"] if each["stage"] == stage]
+                for stage in ("before the join", "in group 1", "in group 2", "refused", "refund in group 2", "second use")}
+        for request in (*sent["before the join"], *sent["in group 1"], *sent["in group 2"]):
+            self.assertEqual(self.ask(request)["replayed"], 1, request)
+        self.assertRegex(self.send(*sent["refused"]), "insufficient_available.*replayed")
+        for request in (*sent["refund in group 2"], *sent["second use"]):
+            self.assertIn("payment_conflict", self.send(request))
+        self.assertEqual(self.funds(), ["{available}/{held}".format(**self.answers["balances"][each]) for each in ACCOUNTS])
+
+    def test_their_owner_takes_no_new_id_until_it_has_fetched_them(self):
+        if self.ran_in_namespaces():
+            return
+        self.install("left")
+        self.start(self.two)
+        early = self.answers["requests"][0]["request"]
+        with contextlib.closing(Wire(self.two.gateway.address)) as wire:
+            self.assertRegex(wire(f"{early} TIMEOUT 300"), "slot_moving.*All groups have to be running")
+        refused, = self.two.ask("pay till --id early --debit bank --credit bob --amount 5 --timeout 300ms", 4)
+        self.assertEqual(refused["outcome"], "slot_moving")
+        until(lambda: self.two.gateway.count("event=move_failed.*group 1"), self.two.gateway.said)
+        self.start(self.one)
+        self.expect_first_answers()
+        for host in self.hosts:
+            host.gateway.end()
+            host.daemon.end()
+            host.run("destroy till --yes")
+        self.start()
+        self.expect_first_answers()
+        self.assertEqual(self.ask("CASBOOK.PAY new EUR DEBIT bank 1 CREDIT shop 1")["replayed"], 0)
+        self.assertEqual(self.groups("audit")["problems"], [])
+        for host in self.hosts:
+            host.run("audit till --ids")
 
 
 class Release02(StoredGroups, Scene):

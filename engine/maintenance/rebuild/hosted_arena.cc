@@ -50,22 +50,6 @@ auto run_patiently(const std::function<bool()>& must_stop, const Step& step) {
   return result;
 }
 
-// Every host must recall the same payment IDs, so a conversion that needs the history waits for all
-// of it. Any other one waits only briefly, before it records what is missing as dropped.
-Result<void> gather_history(const std::shared_ptr<api::Core>& former, const PeerRepairs& peers,
-                            const std::function<bool()>& must_stop) {
-  constexpr std::chrono::milliseconds kGatherPause{100};
-  constexpr int kOptionalTries = 20;
-  const auto is_needed = migration::needs_history(former);
-  if (!is_needed) return is_needed.error();
-  for (int tries = 0; *is_needed || tries < kOptionalTries; ++tries) {
-    if (peers.gather_history(former->store, must_stop)) break;
-    if (must_stop()) return Code::wait_cancelled;
-    std::this_thread::sleep_for(kGatherPause);
-  }
-  return {};
-}
-
 }  // namespace
 
 Result<arena::CreateRequest> plan_group_book(const Config& config) {
@@ -394,17 +378,19 @@ Result<void> HostedArena::apply_resize_order(Arena& arena, const raft::LogEntry&
     return equal;
   const bool is_conversion = !arena.mapping().geometry().is_converted() &&
                              journal::decode_resize_order(entry.body)->former_window_ms == 0;
+  const auto is_stopping = [this] { return must_stop(); };
+  const auto gather = [&] { return repairs_.gather_history(arena.store(), is_stopping); };
   const auto write = [&] {
     if (auto removed = remove_damaged_checkpoints_after(storage_, entry.last()); !removed)
       return removed;
     if (is_conversion)
-      if (auto gathered = gather_history(arena.core(), repairs_, [this] { return must_stop(); }); !gathered)
+      if (auto gathered = migration::await_history(arena.core(), gather, is_stopping); !gathered)
         return gathered;
     return checkpoint_resized_book(
         config_, arena.core(), entry, storage_,
         {.journal_id = state_.journal_id, .shape = {.founding_digest = founding_digest_}});
   };
-  const auto write_patiently = [&] { return run_patiently([this] { return must_stop(); }, write); };
+  const auto write_patiently = [&] { return run_patiently(is_stopping, write); };
   if (auto written = retry_for_room(write_patiently); !written) return written;
   base::fault_point(base::FaultPoint::resize_after_checkpoint);
   was_resized_ = true;

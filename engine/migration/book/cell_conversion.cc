@@ -1,7 +1,11 @@
 #include "migration/book/cell_conversion.h"
 
+#include <algorithm>
+#include <ranges>
+
 #include "base/assert.h"
 #include "book/accounts/accounts.h"
+#include "book/accounts/slot_table.h"
 #include "book/audit/book_copy.h"
 #include "book/ids/id_entry.h"
 #include "commit/fresh_cells.h"
@@ -36,6 +40,19 @@ Result<void> build_directory(const commit::Store& to) {
   return {};
 }
 
+// Only the former owners of a slot know whether it came without some of its IDs.
+void await_left_ids(const commit::Store& to) {
+  const book::SlotTable table(to);
+  const auto has_sent_slots = [&](uint32_t group) {
+    return table.group_word(group, book::kLastAttempt) != 0;
+  };
+  if (!table.head().is_placed() ||
+      std::ranges::none_of(std::views::iota(1U, kGroupsMax + 1), has_sent_slots))
+    return;
+  const uint64_t word = commit::peek_word(to, table.unit(0), book::kLeftIds).value;
+  commit::put_word(to, table.unit(0), book::kLeftIds, word | book::kAwaitsIds, table.version());
+}
+
 Result<void> convert_all_but_ids(const commit::Store& from, const commit::Store& to, Position last,
                                  uint64_t ended_holds_until) {
   CASBOOK_ASSERT(!from.mapping().geometry().is_converted());
@@ -47,6 +64,7 @@ Result<void> convert_all_but_ids(const commit::Store& from, const commit::Store&
   if (read_state_word(from, book::kScopesBegun).value < kHasScopes)
     put_state_word(to, book::kScopesBegun, kHasScopes, last);
   if (may_have_reused_ids(from)) put_state_word(to, book::kReuseHorizon, 1, last);
+  await_left_ids(to);
   return {};
 }
 

@@ -1,6 +1,7 @@
 #include "migration/book/id_recall.h"
 
 #include <map>
+#include <thread>
 
 #include "base/error.h"
 #include "base/probe.h"
@@ -11,6 +12,7 @@
 #include "migration/book/cell_conversion.h"
 #include "migration/formats/former_cells.h"
 #include "migration/formats/id_spellings.h"
+#include "spill/merged_runs.h"
 #include "spill/record_entries.h"
 #include "spill/run_builder.h"
 #include "spill/run_rebuild.h"
@@ -35,6 +37,7 @@ Result<int64_t> recall_tables(const api::Core& core, const TakeEntry& take) {
 
 // Refunded sums and the blocks of files never expired, so it leaves them out.
 Result<void> recall_history(history::Timeline& timeline, const TakeEntry& take) {
+  if (base::mutated(base::Mutant::history_unrecalled)) return {};
   spill::RecordEntries entries(timeline.core(), spill::RecordEntries::Scope::ids_and_holds);
   Result<void> taken;
   const auto take_record = [&](log::Record& record, const arena::FixedHeader& layout) {
@@ -110,22 +113,15 @@ class RunSorter {
   }
 
   Result<void> merge_pieces(spill::IdRunWriter& writer) const {
-    std::vector<book::RunCursor> cursors(written_.begin(), written_.end());
-    std::multimap<uint64_t, book::RunCursor*> heads;
-    const auto advance = [&](book::RunCursor& cursor) {
-      auto advanced = cursor.advance();
-      if (advanced && !cursor.is_done()) heads.emplace(cursor.entry().hash(hash_seed_), &cursor);
-      return advanced;
+    spill::MergedRuns pieces(written_);
+    if (auto opened = pieces.open(); !opened) return opened;
+    std::vector<SpillWords> group;
+    const auto keep = [&](const SpillEntry& entry) {
+      std::ranges::copy(entry.words(), group.emplace_back().begin());
     };
-    for (book::RunCursor& cursor : cursors)
-      if (auto advanced = advance(cursor); !advanced) return advanced;
-    for (std::vector<SpillWords> group; !heads.empty(); group.clear()) {
-      const uint64_t hash = heads.begin()->first;
-      while (!heads.empty() && heads.begin()->first == hash) {
-        book::RunCursor& cursor = *heads.extract(heads.begin()).mapped();
-        std::ranges::copy(cursor.entry().words(), group.emplace_back().begin());
-        if (auto advanced = advance(cursor); !advanced) return advanced;
-      }
+    for (; !pieces.is_done(); group.clear()) {
+      const uint64_t hash = pieces.next_hash();
+      if (auto taken = pieces.take(hash, keep); !taken) return taken;
       keep_distinct(group);
       for (const SpillWords& words : group)
         if (auto added = writer.add(SpillEntry(words.data()), hash); !added) return added;
@@ -291,6 +287,20 @@ Result<bool> needs_history(const std::shared_ptr<api::Core>& former) {
   IdRecall recall(former);
   if (auto opened = recall.open(); !opened) return opened.error();
   return recall.needs_history();
+}
+
+Result<void> await_history(const std::shared_ptr<api::Core>& former,
+                           const std::function<Result<void>()>& gather,
+                           const std::function<bool()>& must_stop) {
+  constexpr std::chrono::milliseconds kGatherPause{100};
+  constexpr int kOptionalTries = 20;
+  const auto is_needed = needs_history(former);
+  if (!is_needed) return is_needed.error();
+  for (int tries = 0; (*is_needed || tries < kOptionalTries) && !gather(); ++tries) {
+    if (must_stop()) return Code::wait_cancelled;
+    std::this_thread::sleep_for(kGatherPause);
+  }
+  return {};
 }
 
 Result<void> expect_room_for_runs(const std::shared_ptr<api::Core>& former, uint64_t other_bytes) {

@@ -22,6 +22,12 @@ Result<std::vector<book::SpillWords>> recall_ids(const std::shared_ptr<api::Core
 Result<void> write_converted_runs(const std::shared_ptr<api::Core>& former, Position last);
 // Returns whether only the history may have some of the IDs.
 Result<bool> needs_history(const std::shared_ptr<api::Core>& former);
+// Repeats `gather`, which fetches records from the other hosts, until it succeeds. Every host
+// must recall the same IDs, so a conversion that needs the history waits for all of it. Any other
+// one waits only briefly, before it records what is missing as dropped. Errors: wait_cancelled.
+Result<void> await_history(const std::shared_ptr<api::Core>& former,
+                           const std::function<Result<void>()>& gather,
+                           const std::function<bool()>& must_stop);
 // Checks that the journal's disk has room for those runs, and for `other_bytes`.
 Result<void> expect_room_for_runs(const std::shared_ptr<api::Core>& former,
                                   uint64_t other_bytes = 0);

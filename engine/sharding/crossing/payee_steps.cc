@@ -17,7 +17,9 @@ Result<bool> has_begun_here(const book::PaymentIds& ids, const book::SlotCheck& 
                             const PaymentId& id, std::span<const CreditLine> lines) {
   for (const CreditLine& line : lines) {
     if (!line.is_of_target || line.side != Side::debit) continue;
-    const auto use = ids.find(id, slots.scope_of(slot_of(AccountId{line.account})));
+    const uint32_t slot = slot_of(AccountId{line.account});
+    if (auto admitted = slots.admit_new_id(slot); !admitted) return admitted.error();
+    const auto use = ids.find(id, slots.scope_of(slot));
     if (book::is_unreadable(use)) return book::spill_unreadable();
     if (use) return true;
   }

@@ -4,6 +4,7 @@
 
 #include "book/accounts/slot_ownership.h"
 #include "crossing/original.h"
+#include "slots/slot_contents.h"
 
 namespace casbook::sharding {
 
@@ -82,6 +83,19 @@ struct ReadPastBalance {
   uint32_t group = 0;
   ExternalId account;
   uint64_t lsn = 0;
+};
+
+struct LeftIds {
+  std::vector<MovedId> ids{};  // newest first
+  uint64_t next_lsn = 0;       // 0: this page is the last
+};
+
+// Asks for a page of the IDs that the slots may have left behind in the group: left_ids.h.
+struct ReadLeftIds {
+  using Answer = LeftIds;
+  uint32_t group = 0;
+  std::vector<uint32_t> slots{};
+  uint64_t last_lsn = UINT64_MAX;  // in the log of the addressed group, even if that is an heir
 };
 
 // The rest is for the removal of a group, which inheritance.h describes.

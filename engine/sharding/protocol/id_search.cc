@@ -8,7 +8,7 @@ Result<IdUse> read_id_use(const api::Core& core, const ReadIdUse& request) {
   if (request.slot >= kSlotCount) return base::bad_argument("slot: expected less than 16384");
   book::SlotCheck slots(core.store, core.tables);
   slots.begin();
-  if (!slots.admit_slot(request.slot)) return Code::slot_moving;
+  if (!slots.admit_new_id(request.slot)) return Code::slot_moving;
   const auto use = core.ids.find({request.id}, slots.scope_of(request.slot));
   if (book::is_unreadable(use)) return book::spill_unreadable();
   return IdUse{use.has_value()};

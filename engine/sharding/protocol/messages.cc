@@ -147,6 +147,8 @@ CASBOOK_FIELDS(TimeCut, of.lsn)
 CASBOOK_FIELDS(FindCut, of.group, of.account, of.time_ms)
 CASBOOK_FIELDS(PastBalance, of.available, of.held, of.position)
 CASBOOK_FIELDS(ReadPastBalance, of.group, of.account, of.lsn)
+CASBOOK_FIELDS(LeftIds, of.ids, of.next_lsn)
+CASBOOK_FIELDS(ReadLeftIds, of.group, of.slots, of.last_lsn)
 CASBOOK_FIELDS(InheritedRecord, of.kind, of.position, of.time_ms, of.payment, of.before,
                of.handover)
 CASBOOK_FIELDS(ExportItem, of.number, of.group, of.tags, of.inherited_record)

@@ -243,15 +243,15 @@ struct CopyBackup {
 };
 
 // The index is the type on the wire.
-using Request =
-    std::variant<Describe, Join, Credits, MoveStep, Pause, MeasureSlots, AuditBook, ReadTransit,
-                 Admit, CancelAttempt, EndAttempt, RepairBookings, FindPayment, ListBookings,
-                 TakeCheckpoint, CopyBackup, ReadMovedSums, ReadOpenCredit, FindUses, ListOwnership,
-                 ReadLines, FindCut, ReadPastBalance, ReadHistoryExport, Inherit, ReadIdUse>;
+using Request = std::variant<Describe, Join, Credits, MoveStep, Pause, MeasureSlots, AuditBook,
+                             ReadTransit, Admit, CancelAttempt, EndAttempt, RepairBookings,
+                             FindPayment, ListBookings, TakeCheckpoint, CopyBackup, ReadMovedSums,
+                             ReadOpenCredit, FindUses, ListOwnership, ReadLines, FindCut,
+                             ReadPastBalance, ReadHistoryExport, Inherit, ReadIdUse, ReadLeftIds>;
 using Answer =
     std::variant<Done, Description, Decisions, SlotWeights, BookReport, TransitReport, FoundPayment,
                  Bookings, BackupState, MovedSumsReport, PastPayments, book::OwnershipHistory,
-                 TimeCut, PastBalance, ExportPage, Inherited, IdUse>;
+                 TimeCut, PastBalance, ExportPage, Inherited, IdUse, LeftIds>;
 
 template <class... Question>
 bool is_one_of(const Request& request) {
@@ -261,7 +261,7 @@ bool is_one_of(const Request& request) {
 // Returns whether the request is one of those that HostHistory answers.
 inline bool is_history_request(const Request& request) {
   return is_one_of<FindPayment, FindUses, ListOwnership, ReadLines, FindCut, ReadPastBalance,
-                   ReadHistoryExport>(request);
+                   ReadHistoryExport, ReadLeftIds>(request);
 }
 
 template <class Value>

@@ -25,7 +25,7 @@ Result<bool> plan_receive(const book::SlotTable& table, book::SlotEdit& edit,
   book::SlotHead& head = edit.head();
   if (is_receiving(head.move, step)) return false;
   if (step.attempt <= table.group_word(step.source, book::kLastAttempt)) return move_is_over();
-  if (head.move.phase != book::MovePhase::none)
+  if (head.move.phase != book::MovePhase::none || head.awaits_ids)
     return base::error_of(Code::slot_moving, "the target group is busy with another slot move");
   for (const uint32_t slot : step.slots) {
     const book::SlotState state = table.state(slot);
@@ -86,15 +86,13 @@ Result<void> write(PinnedSession& session, const MoveStep& step) {
 
 Result<void> take_move_step(PinnedSession& session, const MoveStep& step, uint32_t admission) {
   const auto is_slot = [](uint32_t slot) { return slot < kSlotCount; };
-  const auto is_id = [](const MovedId& id) {
-    return id.form.kind != 0 && id.form.kind <= book::kUlidKind && id.form.bytes <= kIdBytesMax;
-  };
   const auto is_hold = [](const MovedHold& hold) {
     return hold.state >= HoldState::open && hold.state <= HoldState::expired && hold.amount >= 0;
   };
   if (step.source == 0 || step.source > kGroupsMax || step.epoch > book::kEpochMax ||
       step.page >> 24 != 0 || step.slots.size() > kSlotsPerMoveMax ||
-      !std::ranges::all_of(step.slots, is_slot) || !std::ranges::all_of(step.contents.ids, is_id) ||
+      !std::ranges::all_of(step.slots, is_slot) ||
+      !std::ranges::all_of(step.contents.ids, &MovedId::is_sound) ||
       !std::ranges::all_of(step.contents.holds, is_hold) ||
       !std::ranges::all_of(step.contents.refunds, is_slot, &MovedSums::slot))
     return base::bad_argument("malformed step of a slot move");

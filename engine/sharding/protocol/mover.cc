@@ -57,6 +57,7 @@ Result<bool> as_progress(const Result<void>& done) {
 
 Result<bool> Mover::advance(const Layout* wanted) {
   completed_move_.reset();
+  has_fetched_ = false;
   const book::SlotHead head = session_.slots().head();
   if (auto admitted = book::check_admitted(session_.core().store); !admitted)
     return admitted.error();
@@ -64,6 +65,10 @@ Result<bool> Mover::advance(const Layout* wanted) {
   move_ = head.move;
   switch (move_.phase) {
     case MovePhase::none:
+      if (head.awaits_ids) {
+        has_fetched_ = true;
+        return as_progress(left_ids_.advance());
+      }
       return wanted && wanted->cluster == head.cluster ? move_next(*wanted) : false;
     case MovePhase::copying:
     case MovePhase::fenced:

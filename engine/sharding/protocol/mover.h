@@ -5,6 +5,7 @@
 // therefore safe, but may undo each other's work.
 #pragma once
 
+#include "protocol/left_ids.h"
 #include "protocol/messages.h"
 #include "slots/pinned_session.h"
 
@@ -36,6 +37,8 @@ class Mover {
     std::chrono::microseconds pause{};  // from the fence until the target served them
   };
   const std::optional<CompletedMove>& completed_move() const { return completed_move_; }
+  // Returns whether the last advance() completed a move, or a step of fetching IDs.
+  bool has_gained() const { return completed_move_ || has_fetched_; }
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -71,6 +74,8 @@ class Mover {
   uint32_t next_slot_ = 0;                      // rotates, so that blocked slots delay no others
   uint32_t slots_per_move_ = kSlotsPerMoveMax;  // fewer after a failure
   std::optional<CompletedMove> completed_move_;
+  LeftIdFetch left_ids_{session_, link_};
+  bool has_fetched_ = false;
 };
 
 // The target's side of a slot move. Each step may arrive twice, or after its move has ended.

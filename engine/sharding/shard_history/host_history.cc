@@ -7,10 +7,17 @@
 #include "history/index/index.h"
 #include "protocol/inheritance.h"
 #include "shard_history/history_export.h"
+#include "shard_history/left_id_reading.h"
 
 namespace casbook::sharding {
 
 namespace {
+
+Result<void> check_keeper(const api::Core& core, uint32_t group) {
+  const book::SlotTable table(core.store);
+  if (find_keeper(table, group) == table.own_group()) return {};
+  return base::error_of(Code::group_unavailable, "it has not learnt yet that it is an heir");
+}
 
 bool is_wanted_by(const FindPayment& request, const PastPayment& use) {
   const uint32_t line = use.find_line(request.account);
@@ -92,12 +99,13 @@ template <class Question>
 Result<Answer> HostHistory::answer_question(const Question& question) {
   if constexpr (std::is_same_v<Question, ReadHistoryExport>) {
     return as_answer(read_history_export(*history_, question));
+  } else if constexpr (std::is_same_v<Question, ReadLeftIds>) {
+    if (auto kept = check_keeper(*core_, question.group); !kept) return kept.error();
+    return as_answer(read_left_ids(*history_, question));
   } else if constexpr (requires(GroupHistory& history) { ask_history(history, question); }) {
+    if (auto kept = check_keeper(*core_, question.group); !kept) return kept.error();
     const TimedHistory search{*history_, base::monotonic_ns() + timeout_.count() * base::kNsPerMs};
-    const book::SlotTable table(core_->store);
-    const bool is_own = question.group == table.own_group();
-    if (!is_own && find_keeper(table, question.group) != table.own_group())
-      return base::error_of(Code::group_unavailable, "it has not learnt yet that it is an heir");
+    const bool is_own = question.group == book::SlotTable(core_->store).own_group();
     const auto history =
         is_own ? open_own_history(search) : open_inherited_history(search, question.group);
     return history ? as_answer(ask_history(**history, question)) : history.error();

@@ -40,6 +40,10 @@ struct MovedHold {
 struct MovedId {
   book::IdForm form{};
   book::IdAnswer answer;  // its position is meaningless in the target
+
+  bool is_sound() const {
+    return form.kind != 0 && form.kind <= book::kUlidKind && form.bytes <= kIdBytesMax;
+  }
 };
 
 struct MovedLease {

@@ -47,7 +47,10 @@ Result<void> SlotStore::converge(uint32_t slot, const std::function<Result<Plann
     set_.describe(commit::Kind::place_slots, base::wall_clock_ms());
     slots_.begin();
     const book::SlotState state = book::SlotTable(store_).state(slot);
-    if (slots_.head().move != move_ || !state.is_moving || state.group == slots_.head().group)
+    const bool may_write = move_.phase == book::MovePhase::none
+                               ? slots_.head().awaits_ids
+                               : state.is_moving && state.group != slots_.head().group;
+    if (slots_.head().move != move_ || !may_write)
       return base::error_of(Code::undone, "the slot move has already ended");
     const auto planned = plan();
     if (!planned && planned.error().code == Code::backpressure && pauses_left-- > 0) {
@@ -81,6 +84,23 @@ Result<void> SlotStore::write(const SlotContents& contents) {
       return done;
   for (const MovedSums& sums : contents.refunds)
     if (auto done = converge(sums.slot, [&] { return plan_refunds(sums); }); !done) return done;
+  return {};
+}
+
+Result<void> SlotStore::add_left_ids(std::span<const MovedId> ids) {
+  for (const MovedId& id : ids) {
+    const uint32_t slot = book::slot_in_content(id.answer.content);
+    auto added = converge(slot, [&]() -> Result<Planned> {
+      book::PaymentIds::Key key{.form = id.form};
+      ids_.hash_form(key);
+      const auto known = ids_.find(key, slots_.scope_of(slot));
+      if (book::is_unreadable(known)) return book::spill_unreadable();
+      const bool is_refused = known && known->code != 0 && known->code != book::kCrossing;
+      const bool is_news = !known || (is_refused && id.answer.code == 0);
+      return is_news ? plan_id(id) : Planned::nothing;
+    });
+    if (!added) return added;
+  }
   return {};
 }
 

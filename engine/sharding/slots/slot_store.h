@@ -27,6 +27,9 @@ class SlotStore {
   // Writes all but the leases and the date floor. Errors: undone if the move has ended; book_full
   // or payment_window_full; ledger_exists or account_exists if a name collides.
   Result<void> write(const SlotContents& contents);
+  // Adds the IDs that the book lacks, or that it has only refused. Of several entries for one ID,
+  // the first payment counts. Errors: those of write(); undone unless the book awaits IDs.
+  Result<void> add_left_ids(std::span<const MovedId> ids);
   // Ends the holds of the accounts in these slots, and moves their money to the transit account.
   Result<void> empty(const SlotSet& slots);
   // Removes the payment IDs, ended holds and refunded sums that a withdrawn move has left behind.

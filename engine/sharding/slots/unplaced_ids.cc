@@ -9,18 +9,28 @@ namespace casbook::sharding {
 
 namespace {
 
-// A record has the postings that were made, which the request may have left to the book. So each
-// form that the request can have had is tried against the stored hash.
-std::optional<uint64_t> find_placed_content(const commit::Store& store, const book::Tables& tables,
-                                            const PaymentInfo& recorded, uint64_t stored) {
+Payment make_bare_request(const PaymentInfo& recorded) {
   Payment bare(recorded.id);
   bare.code(recorded.code).user_data(recorded.user_data[0], recorded.user_data[1]);
   bare.reference(recorded.reference());
-  Payment whole = bare;
+  return bare;
+}
+
+Payment make_whole_request(const PaymentInfo& recorded) {
+  Payment whole = make_bare_request(recorded);
   for (Posting posting : book::postings_of(recorded)) {
     if (recorded.balanced != BalancedSide::none) posting.amount = recorded.asked;
     whole.add(posting);
   }
+  return whole;
+}
+
+// A record has the postings that were made, which the request may have left to the book. So each
+// form that the request can have had is tried against the stored hash.
+std::optional<uint64_t> find_placed_content(const commit::Store& store, const book::Tables& tables,
+                                            const PaymentInfo& recorded, uint64_t stored) {
+  const Payment bare = make_bare_request(recorded);
+  const Payment whole = make_whole_request(recorded);
   const book::Relation relation = book::relation_of(book::terms_of(recorded));
   book::Relation by_amount = relation;
   by_amount.term = recorded.postings[0].amount;
@@ -38,6 +48,15 @@ std::optional<uint64_t> find_placed_content(const commit::Store& store, const bo
 }
 
 }  // namespace
+
+uint64_t guess_placed_content(const PastPayment& payment) {
+  const PaymentInfo recorded = payment.as_info();
+  std::vector<uint64_t> names;
+  for (const PastPayment::Line& line : payment.lines)
+    names.push_back(book::name_of({line.account}));
+  return book::placed_content(make_whole_request(recorded), names,
+                              book::relation_of(book::terms_of(recorded)));
+}
 
 Error refuse_unplaced_ids() {
   return base::error_of(Code::past_missing,

@@ -5,6 +5,7 @@
 #include <functional>
 
 #include "book/ids/payment_ids.h"
+#include "crossing/past_payment.h"
 #include "log/record.h"
 
 namespace casbook::sharding {
@@ -38,5 +39,9 @@ RecordSource records_in_ring(const commit::Store& store);
 using TakeId = std::function<void(const book::IdForm&, const book::IdAnswer&)>;
 Result<void> place_ids(const commit::Store& store, const book::Tables& tables,
                        const RecordSource& records, RecordRange range, const TakeId& take);
+
+// Returns the content that the payment's entry most probably had. The record does not tell in which
+// form a capture or a refund was sent, so the retry of one may then get payment_conflict.
+uint64_t guess_placed_content(const PastPayment& payment);
 
 }  // namespace casbook::sharding

@@ -47,12 +47,18 @@ uint32_t slot_of_name(const std::string& account) { return slot_of(*AccountId::p
 
 }  // namespace
 
-Deployment::Deployment(const std::string& directory)
+Deployment::Deployment(const std::string& directory, const StoredSample* stored)
     : hosts_(make_group_hosts(directory)), faults_(hosts_) {
   for (uint32_t group = 1; group <= kGroups; ++group) layout_.groups[group] = {"host:1", 1};
+  if (stored) {
+    layout_ = must(sharding::Layout::parse(stored->answers().at("layout").dump()), "the layout");
+    for (const auto& [group, hosts] : layout_.groups)
+      host_of(group).install_journal(stored->journal(group));
+  }
   scheduler().start_process("supervisor", [this] {
     for (;; scheduler().sleep(20 * kMillisecond)) supervise();
   });
+  if (stored) return;
   repeat_until_done("join", [this] {
     return sharding::ask_all(*this, layout_, sharding::Join{layout_.groups}, kGroupTimeout);
   });

@@ -22,7 +22,8 @@ class Deployment final : public sharding::Link {
   };
   using Work = std::function<Result<std::string>(Gateway&)>;
 
-  explicit Deployment(const std::string& directory);
+  // The groups begin empty, or with the books and the layout of a sample.
+  explicit Deployment(const std::string& directory, const StoredSample* stored = nullptr);
 
   // Runs `work` in the account's group until it returns a text, and what it saw is durable.
   std::string call(const std::string& account, const Work& work);

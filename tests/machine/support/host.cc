@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "daemon/daemon.h"
+#include "journal/directory_storage.h"
 #include "machine/support/simulation.h"
 #include "maintenance/host/formatting.h"
 #include "maintenance/host/stop_signal.h"
@@ -65,6 +66,14 @@ void Host::replace_journal(const std::string& directory) {
   is_formatted_ = true;
   clear_memory();
   ++memory_losses_;
+}
+
+void Host::install_journal(const Snapshot& files) {
+  CASBOOK_ASSERT(!is_formatted_);
+  must(journal::DirectoryStorage::open(journal()), "the journal");
+  write_snapshot(journal(), files);
+  config_.book = "till";
+  is_formatted_ = true;
 }
 
 void Host::replace_node(uint64_t former, uint64_t node) {

@@ -5,6 +5,7 @@
 
 #include "machine/support/disk.h"
 #include "machine/support/scheduler.h"
+#include "machine/support/snapshot.h"
 #include "maintenance/host/config.h"
 
 namespace casbook::machine {
@@ -38,6 +39,8 @@ class Host {
   const Command& daemon() const { return *daemon_; }
   // Erases the book and its journal. The next daemon uses the other one.
   void replace_journal(const std::string& directory);
+  // The first daemon finds this journal of a sample. Precondition: none has been started.
+  void install_journal(const Snapshot& files);
   // Changes a node ID in the configuration. If it is this host's own, its next daemon joins.
   void replace_node(uint64_t former, uint64_t node);
 

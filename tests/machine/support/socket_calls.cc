@@ -30,7 +30,7 @@ constexpr size_t kQueuedDatagramsMax = 1000;
 // A UDP socket is an eventfd, which is readable while datagrams wait here.
 struct Mailbox {
   const Process* owner = nullptr;
-  uint16_t port = 0;
+  uint32_t port = 0;
   std::deque<std::string> datagrams;
 };
 
@@ -63,7 +63,12 @@ int poll_for(pollfd* sources, nfds_t count, int64_t timeout_ns) {
   return ready;
 }
 
-uint16_t port_of(const void* address) { return static_cast<const sockaddr_in*>(address)->sin_port; }
+// Only the hosts of a stored cluster, which are in 127.255.0.0/24, differ by more than their ports.
+uint32_t port_of(const void* address) {
+  const auto& endpoint = *static_cast<const sockaddr_in*>(address);
+  const uint32_t host = ntohl(endpoint.sin_addr.s_addr);
+  return host >> 8 == 0x7fff00 ? host << 16 | endpoint.sin_port : endpoint.sin_port;
+}
 
 // A TCP socket is a local socket, whose abstract name only this process uses.
 int use_local_name(decltype(&connect) call, int fd, const sockaddr* address, socklen_t bytes) {
@@ -75,7 +80,7 @@ int use_local_name(decltype(&connect) call, int fd, const sockaddr* address, soc
   return call(fd, reinterpret_cast<const sockaddr*>(&local), sizeof local);
 }
 
-void deliver(uint16_t port, const iovec& datagram) {
+void deliver(uint32_t port, const iovec& datagram) {
   if (scheduler().random().one_in(kDatagramsPerLoss)) return;
   for (auto& [fd, mailbox] : mailboxes) {
     if (mailbox.port != port || !mailbox.owner->is_alive) continue;

@@ -75,6 +75,15 @@ Result<void> SlotCheck::admit_slot(uint32_t slot) const {
   return slot_refusal(head_, slot, state);
 }
 
+Result<void> SlotCheck::admit_new_id(uint32_t slot) const {
+  if (auto served = admit_slot(slot); !served) return served;
+  if (!is_placed() || !head_.awaits_ids || base::mutated(base::Mutant::left_ids_unawaited))
+    return {};
+  return base::error_of(Code::slot_moving,
+                        "the group is fetching the payment IDs of its slots from the other groups, "
+                        "as it does once after the upgrade. All groups have to be running");
+}
+
 Result<void> SlotCheck::admit_account(uint32_t account) const {
   if (!is_member() || account >= tables_.account_count()) return {};
   const uint64_t traits = commit::peek_word(store_, tables_.account(account), kTraits).value;

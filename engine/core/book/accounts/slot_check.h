@@ -64,6 +64,8 @@ class SlotCheck {
   // account.
   Result<void> admit_slot(uint32_t slot) const;
   Result<void> admit_account(uint32_t account) const;
+  // Also fails with slot_moving while the book may lack an ID that the slot has used.
+  Result<void> admit_new_id(uint32_t slot) const;
   // These two also fail with not_admitted in a restored book, in which accounts can be opened and
   // changed but no money moves. A file's incarnation never changes, so that needs no guard.
   Result<void> admit_money(uint32_t account) const;

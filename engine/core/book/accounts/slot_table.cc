@@ -38,7 +38,8 @@ SlotHead unpack_slot_head(const commit::CellImage& cell) {
                    .epoch = static_cast<uint32_t>(move >> 16) & kEpochMax,
                    .attempt = cell.value[kMoveAttempt],
                    .page = static_cast<uint32_t>(move >> 40)},
-          .date_floor_ms = static_cast<int64_t>(cell.value[kDateFloor]),
+          .date_floor_ms = static_cast<int64_t>(cell.value[kLeftIds] & ~kAwaitsIds),
+          .awaits_ids = (cell.value[kLeftIds] & kAwaitsIds) != 0,
           .admission = static_cast<uint32_t>(cell.value[kAdmission]),
           .is_replaced = cell.value[kAdmission] >> 32 != 0};
 }
@@ -272,7 +273,8 @@ Result<bool> SlotEdit::commit() {
            static_cast<uint64_t>(move.phase) | move.peer << 8 | uint64_t{move.epoch} << 16 |
                uint64_t{move.page} << 40);
   put_word(0, kMoveAttempt, move.attempt);
-  put_word(0, kDateFloor, static_cast<uint64_t>(head_.date_floor_ms));
+  put_word(0, kLeftIds,
+           static_cast<uint64_t>(head_.date_floor_ms) | (head_.awaits_ids ? kAwaitsIds : 0));
   put_word(0, kAdmission, head_.admission | uint64_t{head_.is_replaced} << 32);
   set_.describe(commit::Kind::place_slots, base::wall_clock_ms());
   return try_commit(writer_, set_);

@@ -26,13 +26,14 @@ enum SlotWord : uint32_t {
   kMembership,  // Membership | group << 8; its version is where the book was placed
   kMove,        // MovePhase | peer << 8 | epoch << 16 | page << 40
   kMoveAttempt,
-  kDateFloor,  // dated payment ids up to this may have been evicted by a former owner of a slot
-  kAdmission,  // SlotHead::admission | is_replaced << 32
-  kSlotWords,  // what a payment reads of the head
+  kLeftIds,                           // SlotHead::date_floor_ms | awaits_ids << 63
+  kAdmission,                         // SlotHead::admission | is_replaced << 32
+  kSlotWords,                         // what a payment reads of the head
   kAdmittedIncarnation = kSlotWords,  // that joined, or was admitted last
   kAdmissions,                        // 16 words: the newest admission of each group, two in a word
 };
 static_assert(kAdmissions + kGroupsMax / 2 <= kCellWordsMax);
+constexpr uint64_t kAwaitsIds = uint64_t{1} << 63;
 enum GroupWord : uint32_t {
   kSettled,      // that group's payments to this one are finished below this attempt
   kLastAttempt,  // of its moves to this group
@@ -62,9 +63,10 @@ struct SlotHead {
   uint32_t group = 0;
   uint64_t placed = 0;  // payment IDs up to this position were stored without their slot
   Move move{};
-  int64_t date_floor_ms = 0;
-  uint32_t admission = 0;    // the layout's revision by which this book was admitted; 0: it joined
-  bool is_replaced = false;  // another incarnation has been admitted as this group since
+  int64_t date_floor_ms = 0;  // a former owner of a slot may have lost dated IDs up to this
+  bool awaits_ids = false;    // that its slots have left behind: sharding/protocol/left_ids.h
+  uint32_t admission = 0;     // the layout's revision by which this book was admitted; 0: it joined
+  bool is_replaced = false;   // another incarnation has been admitted as this group since
 
   bool is_member() const { return membership != Membership::none; }
   bool is_placed() const { return membership == Membership::placed; }

@@ -239,6 +239,7 @@ template <bool kIsLong>
 // Precondition: the ID is planned. A crossing that ends later writes its bucket.
 [[gnu::noinline]] bool CommonPayer::plan_slots(const Payment& payment, const Key& key) {
   slots_.begin();
+  if (slots_.head().awaits_ids) return false;
   IdPlan plan{IdPlan::Kind::fresh, {}};
   slots_.judge_date(key, plan);
   if (plan.kind != IdPlan::Kind::fresh || !slots_.admit(payment)) return false;

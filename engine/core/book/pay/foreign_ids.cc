@@ -8,9 +8,9 @@ Result<void> check_foreign_use(const PaymentIds& ids, const SlotCheck& slots, co
                                PayerSlot slot) {
   if (!slot || !slots.is_placed()) return {};
   const auto use = ids.find(id, {*slot, slots.head().placed, IdScope::kOthers});
-  if (!use) return {};
+  if (!use && !slots.head().awaits_ids) return {};
   if (is_unreadable(use)) return spill_unreadable();
-  if (auto served = slots.admit_slot(*slot); !served) return served;
+  if (auto served = slots.admit_new_id(*slot); !served || !use) return served;
   Error conflict = foreign_use_error();
   conflict.position = use->position;
   conflict.time_ms = use->time_ms;

@@ -10,6 +10,7 @@ namespace casbook::book {
 
 // Fails with payment_conflict if this book knows the ID from a payer outside `slot`. Fails with the
 // slot's refusal instead if the book does not serve it, because its owner may have a first answer.
+// While the book awaits IDs from other groups, it fails as SlotCheck::admit_new_id() does.
 //
 // Precondition: the attempt has planned the ID within its slot, and has not found it. That plan
 // guards the home bucket, which every later use of the ID writes.

@@ -290,7 +290,7 @@ void PeerThreads::run_mover() {
         : binding.role() ? advance_moves(*binding.session(), binding.role()->mover, peer_state_)
                          : false;
     // Going back after a failure is no success.
-    if (advanced && *advanced && !binding.role()->mover.completed_move()) {
+    if (advanced && *advanced && !binding.role()->mover.has_gained()) {
       delay = backoff == kWorkPeriod ? 0ms : backoff;
       continue;
     }

@@ -151,9 +151,18 @@ bool ClusterRun::await_equal_positions() {
 }
 
 void ClusterRun::check() {
+  // A daemon commits by itself when it frees the leases of processes that have ended.
+  const auto report_at_one_position = [this] {
+    const uint64_t before = look(1).position;
+    for (uint32_t host = 1; host <= count(); ++host) {
+      HostReport& report = (*reports_)[host - 1] = {};
+      EXPECT_TRUE(on_host(host, [&] { check_on_host(book(), *truth_, report); }));
+    }
+    return await_equal_positions() && look(1).position == before;
+  };
+  EXPECT_TRUE(await(report_at_one_position, kConvergenceSeconds));
   for (uint32_t host = 1; host <= count(); ++host) {
-    HostReport& report = (*reports_)[host - 1];
-    EXPECT_TRUE(on_host(host, [&] { check_on_host(book(), *truth_, report); }));
+    const HostReport& report = (*reports_)[host - 1];
     EXPECT_TRUE(report.is_sound()) << "host " << host << "\n" << report.text;
     EXPECT_EQ(report.digest, (*reports_)[0].digest) << "hosts " << host << " and 1 differ";
     EXPECT_EQ(report.executed, (*reports_)[0].executed);

@@ -29,10 +29,6 @@ inline bool is_ascii_without_nul(std::string_view text) {
   return (bits & 0x80 * kOnes) == 0;
 }
 
-inline bool is_valid_text(std::string_view text) {
-  return is_ascii_without_nul(text) || base::is_utf8(text);
-}
-
 // Returns whether it has a field of PaymentTerms other than its kind.
 inline bool has_terms(const Transfer& of) {
   return !of.related.empty() || of.amount || of.ttl.count() != 0 || of.keeps_hold ||

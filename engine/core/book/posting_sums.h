@@ -27,10 +27,6 @@ inline size_t find_first_debit(const PaymentInfo& payment) {
   return debit == postings.end() ? 0 : static_cast<size_t>(debit - postings.begin());
 }
 
-inline bool has_zero_posting(const Payment& payment) {
-  return std::ranges::count(postings_of(payment), 0, &Posting::amount) != 0;
-}
-
 inline WideAmount signed_amount(const Posting& posting) {
   return posting.side == Side::credit ? WideAmount{posting.amount} : -WideAmount{posting.amount};
 }

@@ -123,7 +123,7 @@ OrderText FileHeader::text_of(std::span<const std::string> fields) const {
   OrderText text;
   for (size_t i = 0; i < std::min(fields.size(), columns.size()); ++i) {
     const OrderPart part = columns[i].part;
-    // Release 0.1 stored ids with their blanks, and the book looks for those.
+    // The book ignores the blanks around an ID by itself.
     const bool is_exact = part == &OrderText::payment_id || part == &OrderText::debit_account ||
                           part == &OrderText::credit_account ||
                           (part == &OrderText::reference && is_escaped);

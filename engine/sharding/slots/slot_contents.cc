@@ -181,7 +181,12 @@ Result<void> SlotLoader::load_spilled(uint64_t placed, int64_t gone_ms, SlotCont
   // spills, GONE also covers the IDs on disk, which move with their slots.
   contents.date_floor_ms = std::max(contents.date_floor_ms, has_spilled ? *forgotten_ms : gone_ms);
   // Spilled items go first, because they are older and later items overwrite earlier ones.
-  std::ranges::sort(spilled.ids, {}, [](const MovedId& id) { return id.answer.position; });
+  // A rebuilt run may have a refusal from the time of a finite window, over which a payment wins.
+  const uint64_t horizon = book::PaymentIds(store_, tables_).reuse_horizon();
+  std::ranges::sort(spilled.ids, {}, [horizon](const MovedId& id) {
+    const bool may_have_been_paid = id.answer.code != 0 && id.answer.position <= horizon;
+    return std::pair(!may_have_been_paid, id.answer.position);
+  });
   for (const auto& [position, hold] : holds) spilled.holds.push_back(hold);
   for (const auto& [position, sums] : refunds)
     spilled.refunds.insert(spilled.refunds.end(), sums.begin(), sums.end());

@@ -9,3 +9,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86
     set_target_properties(${target} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)  # the option makes them unusable
   endforeach()
 endif()
+# The reader of IDs that were left behind includes migration/formats.
+foreach(variant IN ITEMS "" _unprobed ${casbook_twin})
+  target_include_directories(casbook_sharding${variant} PRIVATE ${engine})
+endforeach()

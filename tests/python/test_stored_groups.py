@@ -39,7 +39,7 @@ class Deployment:
         answers = []
 
         def attempt():
-            for host in self.hosts:
+            for host in (each for each in self.hosts if hasattr(each, "gateway")):
                 with contextlib.closing(Wire(host.gateway.address)) as wire:
                     answers.append(wire(request))
                 if not str(answers[-1]).startswith(("MOVED", "ASK")):
@@ -114,11 +114,12 @@ class LeftIds(Deployment, Scene):
 
     def expect_first_answers(self):
         sent = {stage: [each["request"] for each in self.answers["requests"] if each["stage"] == stage]
-                for stage in ("before the join", "in group 1", "in group 2", "refused", "refund in group 2", "second use")}
+                for stage in ("before the join", "in group 1", "in group 2", "refused", "refund in group 2", "second use",
+                              "refused by the payee")}
         for request in (*sent["before the join"], *sent["in group 1"], *sent["in group 2"]):
             self.assertEqual(self.ask(request)["replayed"], 1, request)
         self.assertRegex(self.send(*sent["refused"]), "insufficient_available.*replayed")
-        for request in (*sent["refund in group 2"], *sent["second use"]):
+        for request in (*sent["refund in group 2"], *sent["second use"], *sent["refused by the payee"]):
             self.assertIn("payment_conflict", self.send(request))
         self.assertEqual(self.funds(), ["{available}/{held}".format(**self.answers["balances"][each]) for each in ACCOUNTS])
 
@@ -132,8 +133,11 @@ class LeftIds(Deployment, Scene):
             self.assertRegex(wire(f"{early} TIMEOUT 300"), "slot_moving.*All groups have to be running")
         refused, = self.two.ask("pay till --id early --debit bank --credit bob --amount 5 --timeout 300ms", 4)
         self.assertEqual(refused["outcome"], "slot_moving")
-        until(lambda: self.two.gateway.count("event=move_failed.*group 1"), self.two.gateway.said)
+        self.assertEqual(self.two.ask("payment show till early", None)[0]["outcome"], "slot_moving")
+        self.assertIn("fetching the payment IDs", self.two.run("health till", 1).stdout)
+        until(lambda: self.two.gateway.count("event=move_failed.*group 1.*groups skip"), self.two.gateway.said)
         self.start(self.one)
+        self.one.run("account open till {alice}late --ledger EUR")
         self.expect_first_answers()
         for host in self.hosts:
             host.gateway.end()
@@ -145,6 +149,45 @@ class LeftIds(Deployment, Scene):
         self.assertEqual(self.groups("audit")["problems"], [])
         for host in self.hosts:
             host.run("audit till --ids")
+        self.two.run("health till")
+
+    def test_they_outlast_a_history_that_is_dropped_before_the_fetch(self):
+        if self.ran_in_namespaces():
+            return
+        self.install("left")
+        self.one.start()
+        self.one.run("pay till --id tick --debit alice --credit shop --amount 1")
+        self.one.run("checkpoint till")
+        dropped = self.one.ask("payment show till tick")[0]["time"]
+        self.one.run(f"journal drop-history till --before {dropped} --yes")
+        self.one.daemon.stop()
+        self.start()
+        early, order = (each["request"] for each in self.answers["requests"][:2])
+        self.assertEqual(self.ask(order)["replayed"], 1)
+        self.assertIn("payment_conflict", self.send(early))  # Only its record had its slot.
+
+    def test_their_owner_goes_on_without_a_lost_group_when_it_is_told_to(self):
+        if self.ran_in_namespaces():
+            return
+        self.install("left")
+        self.start(self.two)
+        skip = f"groups skip --etcd {self.etcd.url}"
+        self.assertIn("is not lost", self.two.run(f"{skip} 3", 2).stderr)
+        self.assertIn("existing group", self.two.run(f"{skip} 2", 2).stderr)
+        self.assertEqual(self.two.ask(f"{skip} 1")[0]["told"], [3])
+        self.assertEqual(self.ask("CASBOOK.PAY new EUR DEBIT bank 1 CREDIT bob 1")["replayed"], 0)
+        self.two.run("fsck till")
+
+
+class LeftIdsOfALengthenedWindow(Deployment, Scene):
+    release = "0.3"
+
+    def test_they_are_fetched_although_no_cell_shows_the_former_window(self):
+        if self.ran_in_namespaces():
+            return
+        self.install("left-lengthened")
+        self.start()
+        self.assertEqual(self.ask(self.answers["requests"][0]["request"])["replayed"], 1)
 
 
 class Release02(StoredGroups, Scene):

@@ -51,6 +51,7 @@ Result<cli::ExitCode> back_up_groups(CommandContext& context);
 Result<cli::ExitCode> restore_groups(CommandContext& context);
 Result<cli::ExitCode> end_payment(CommandContext& context);
 Result<cli::ExitCode> remove_group(CommandContext& context);
+Result<cli::ExitCode> skip_group(CommandContext& context);
 Result<cli::ExitCode> cancel_moves(CommandContext& context);
 Result<cli::ExitCode> show_groups(CommandContext& context);
 Result<cli::ExitCode> plan_slots(CommandContext& context);

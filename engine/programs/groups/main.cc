@@ -21,7 +21,7 @@ const std::map<std::string, Result<cli::ExitCode> (*)(CommandContext&)> kCommand
     {"admit", admit_groups},    {"reconcile", reconcile_groups},
     {"backup", back_up_groups}, {"restore", restore_groups},
     {"end", end_payment},       {"remove", remove_group},
-    {"cancel", cancel_moves}};
+    {"cancel", cancel_moves},   {"skip", skip_group}};
 
 std::vector<std::string> take_key(Keys& keys, const char* key) {
   auto node = keys.extract(key);

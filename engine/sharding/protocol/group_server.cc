@@ -7,6 +7,7 @@
 #include "protocol/audit.h"
 #include "protocol/id_search.h"
 #include "protocol/inheritance.h"
+#include "protocol/left_ids.h"
 #include "protocol/mover.h"
 #include "protocol/original_search.h"
 #include "protocol/reconciliation.h"
@@ -226,6 +227,8 @@ Result<Answer> answer_quick(PinnedSession& session, const Envelope& envelope) {
     return Answer(read_open_credit(session, asked->open));
   if (const auto* asked = std::get_if<Inherit>(&request))
     return as_answer(inherit(session, *asked));
+  if (const auto* asked = std::get_if<SkipLeftIds>(&request))
+    return as_answer(skip_left_ids(session, *asked));
   if (const auto* asked = std::get_if<Join>(&request))
     return as_answer(join(session, envelope, *asked));
   if (std::holds_alternative<ReadTransit>(request))

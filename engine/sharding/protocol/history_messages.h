@@ -85,9 +85,19 @@ struct ReadPastBalance {
   uint64_t lsn = 0;
 };
 
+// The pages first go through the IDs by their hashes, and then back through the records.
+struct LeftIdCursor {
+  uint64_t first_hash = 0;
+  bool is_in_records = false;
+  uint64_t last_lsn = UINT64_MAX;  // in the log of the addressed group, even if that is an heir
+
+  bool is_done() const { return last_lsn == 0; }
+};
+
 struct LeftIds {
-  std::vector<MovedId> ids{};  // newest first
-  uint64_t next_lsn = 0;       // 0: this page is the last
+  std::vector<MovedId> ids{};       // newest first
+  std::vector<MovedId> slotless{};  // from before the join, and without a record
+  LeftIdCursor next{};
 };
 
 // Asks for a page of the IDs that the slots may have left behind in the group: left_ids.h.
@@ -95,7 +105,7 @@ struct ReadLeftIds {
   using Answer = LeftIds;
   uint32_t group = 0;
   std::vector<uint32_t> slots{};
-  uint64_t last_lsn = UINT64_MAX;  // in the log of the addressed group, even if that is an heir
+  LeftIdCursor cursor{};
 };
 
 // The rest is for the removal of a group, which inheritance.h describes.

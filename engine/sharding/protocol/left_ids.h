@@ -1,6 +1,6 @@
 // A release with finite windows moved a slot without its expired payment IDs. So after its
 // conversion, a group that has ever received a slot takes no new ID until it has fetched those from
-// the history of every other group. SlotHead::awaits_ids records that.
+// every other group. SlotHead::awaits_ids records that.
 //
 // LINEARIZATION POINT: the commit that clears the flag. It follows the commits of all the IDs.
 // After a crash, the next leader begins again, and skips the IDs that the book has.
@@ -27,5 +27,8 @@ class LeftIdFetch {
   ReadLeftIds request_;  // for the next page
   uint32_t keeper_ = 0;  // that has sent the previous page
 };
+
+// Does nothing unless the book awaits IDs.
+Result<void> skip_left_ids(PinnedSession& session, const SkipLeftIds& request);
 
 }  // namespace casbook::sharding

@@ -201,6 +201,12 @@ struct ReadIdUse {
   uint32_t slot = 0;
 };
 
+// Has a group that awaits IDs go on without those of a lost group: left_ids.h.
+struct SkipLeftIds {
+  using Answer = Done;
+  uint32_t group = 0;
+};
+
 // The gateway answers those of the following that need the book's history or its daemon.
 
 struct Bookings {
@@ -243,11 +249,12 @@ struct CopyBackup {
 };
 
 // The index is the type on the wire.
-using Request = std::variant<Describe, Join, Credits, MoveStep, Pause, MeasureSlots, AuditBook,
-                             ReadTransit, Admit, CancelAttempt, EndAttempt, RepairBookings,
-                             FindPayment, ListBookings, TakeCheckpoint, CopyBackup, ReadMovedSums,
-                             ReadOpenCredit, FindUses, ListOwnership, ReadLines, FindCut,
-                             ReadPastBalance, ReadHistoryExport, Inherit, ReadIdUse, ReadLeftIds>;
+using Request =
+    std::variant<Describe, Join, Credits, MoveStep, Pause, MeasureSlots, AuditBook, ReadTransit,
+                 Admit, CancelAttempt, EndAttempt, RepairBookings, FindPayment, ListBookings,
+                 TakeCheckpoint, CopyBackup, ReadMovedSums, ReadOpenCredit, FindUses, ListOwnership,
+                 ReadLines, FindCut, ReadPastBalance, ReadHistoryExport, Inherit, ReadIdUse,
+                 ReadLeftIds, SkipLeftIds>;
 using Answer =
     std::variant<Done, Description, Decisions, SlotWeights, BookReport, TransitReport, FoundPayment,
                  Bookings, BackupState, MovedSumsReport, PastPayments, book::OwnershipHistory,

@@ -5,8 +5,8 @@
 
 namespace casbook::sharding {
 
-// It skips the gaps of the history. Precondition: this book is the keeper of the request's group.
-// Errors: backpressure while this host fetches records; those of the history.
+// Precondition: this book is the keeper of the request's group.
+// Errors: backpressure while this host fetches records; those of the history and the ID runs.
 Result<LeftIds> read_left_ids(history::BookHistory& history, const ReadLeftIds& request);
 
 }  // namespace casbook::sharding

@@ -79,9 +79,7 @@ Result<void> SlotCheck::admit_new_id(uint32_t slot) const {
   if (auto served = admit_slot(slot); !served) return served;
   if (!is_placed() || !head_.awaits_ids || base::mutated(base::Mutant::left_ids_unawaited))
     return {};
-  return base::error_of(Code::slot_moving,
-                        "the group is fetching the payment IDs of its slots from the other groups, "
-                        "as it does once after the upgrade. All groups have to be running");
+  return awaiting_ids_refusal();
 }
 
 Result<void> SlotCheck::admit_account(uint32_t account) const {

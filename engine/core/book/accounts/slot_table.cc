@@ -60,6 +60,12 @@ Error slot_refusal(const SlotHead& head, uint32_t slot, const SlotState& state) 
   return base::error_of(Code::slot_moved, name + " is in group " + std::to_string(state.group));
 }
 
+Error awaiting_ids_refusal() {
+  return base::error_of(Code::slot_moving,
+                        "the group is fetching the payment IDs of its slots from the other groups, "
+                        "as it does once after the upgrade. All groups have to be running");
+}
+
 uint64_t SlotTable::version() const {
   uint64_t changes[1], version = 0;
   if (!exists() || commit::try_peek(store_, unit(0), changes, version)) return version;
@@ -179,6 +185,10 @@ uint64_t SlotTable::admitted_incarnation() const {
   return exists() ? commit::peek_word(store_, unit(0), kAdmittedIncarnation).value : 0;
 }
 
+bool SlotTable::is_skipped(uint32_t group) const {
+  return (commit::peek_word(store_, unit(0), kSkippedGroups).value >> group & 1) != 0;
+}
+
 uint32_t SlotTable::admission_of(uint32_t group) const {
   if (!exists() || group == 0 || group > kGroupsMax) return 0;
   const uint64_t word = commit::peek_word(store_, unit(0), word_of_admission(group)).value;
@@ -249,6 +259,11 @@ void SlotEdit::put_hosts(uint32_t group, const GroupHosts& hosts) {
 
 void SlotEdit::put_admitted_incarnation(uint64_t incarnation) {
   put_word(0, kAdmittedIncarnation, incarnation);
+}
+
+void SlotEdit::put_skipped(uint32_t group) {
+  CASBOOK_ASSERT(group <= kGroupsMax);
+  put_word(0, kSkippedGroups, image_of(0).value[kSkippedGroups] | uint64_t{1} << group);
 }
 
 void SlotEdit::put_admission(uint32_t group, uint32_t admission) {

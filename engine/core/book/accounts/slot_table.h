@@ -31,8 +31,9 @@ enum SlotWord : uint32_t {
   kSlotWords,                         // what a payment reads of the head
   kAdmittedIncarnation = kSlotWords,  // that joined, or was admitted last
   kAdmissions,                        // 16 words: the newest admission of each group, two in a word
+  kSkippedGroups = kAdmissions + kGroupsMax / 2,  // a bit for each whose IDs are not awaited
 };
-static_assert(kAdmissions + kGroupsMax / 2 <= kCellWordsMax);
+static_assert(kSkippedGroups < kCellWordsMax);
 constexpr uint64_t kAwaitsIds = uint64_t{1} << 63;
 enum GroupWord : uint32_t {
   kSettled,      // that group's payments to this one are finished below this attempt
@@ -90,6 +91,8 @@ SlotStatus status_of(const SlotHead& head, const SlotState& state);
 Error slot_refusal(const SlotHead& head, uint32_t slot, const SlotState& state);
 // Fails with slot_moved unless this book's group owned the slot in the state `then`.
 Result<void> check_served_then(const SlotHead& head, uint32_t slot, const SlotState& then);
+// Returns the slot_moving of a book that awaits IDs.
+Error awaiting_ids_refusal();
 inline bool is_slot_refusal(const Error& error) {
   return error.code == Code::slot_moved || error.code == Code::slot_moving;
 }
@@ -144,6 +147,7 @@ class SlotTable {
   uint64_t group_word(uint32_t group, GroupWord word) const;
   GroupHosts hosts(uint32_t group) const;
   uint64_t admitted_incarnation() const;
+  bool is_skipped(uint32_t group) const;
   uint32_t admission_of(uint32_t group) const;
   // Fails with not_admitted if a later incarnation of the peer's group has been admitted.
   Result<void> check_current(const PeerIdentity& identity) const;
@@ -165,6 +169,7 @@ class SlotEdit {
   void put_group_word(uint32_t group, uint32_t word, uint64_t value);
   void put_hosts(uint32_t group, const GroupHosts& hosts);
   void put_admitted_incarnation(uint64_t incarnation);
+  void put_skipped(uint32_t group);
   void put_admission(uint32_t group, uint32_t admission);
   // Returns false if the table has changed since construction. Errors: see failure_of().
   Result<bool> commit();

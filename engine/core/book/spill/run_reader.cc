@@ -115,7 +115,8 @@ Result<void> RunReader::read(uint64_t first, std::span<RunPage> pages) const {
   return {};
 }
 
-Result<void> RunReader::find(uint64_t hash, const Visit& visit) const {
+Result<void> RunReader::find(HashRange hashes, const Visit& visit) const {
+  const uint64_t hash = hashes.first;
   RunPage page;
   uint64_t held = 0;
   const auto turn_to = [&](uint64_t number) {
@@ -139,9 +140,9 @@ Result<void> RunReader::find(uint64_t hash, const Visit& visit) const {
   for (uint64_t number = bounds.low; number <= header_.pages; ++number) {
     if (auto turned = turn_to(number); !turned) return turned;
     page.for_each([&](const SpillEntry& entry) {
-      if (entry.hash(header_.hash_seed) == hash && range().has(entry.position())) visit(entry);
+      if (hashes.has(entry.hash(header_.hash_seed)) && range().has(entry.position())) visit(entry);
     });
-    if (page.last_hash > hash) break;
+    if (page.last_hash > hashes.last) break;
   }
   return {};
 }

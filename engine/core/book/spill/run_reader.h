@@ -9,6 +9,13 @@
 
 namespace casbook::book {
 
+struct HashRange {
+  uint64_t first = 0;
+  uint64_t last = UINT64_MAX;
+
+  bool has(uint64_t hash) const { return first <= hash && hash <= last; }
+};
+
 class RunReader {
  public:
   // Errors: book_missing, damaged, format_newer, no_permission, io_error.
@@ -29,7 +36,8 @@ class RunReader {
   Result<void> read(uint64_t first, std::span<RunPage> pages) const;
   // These skip the entries that are outside the range.
   using Visit = std::function<void(const SpillEntry&)>;
-  Result<void> find(uint64_t hash, const Visit& visit) const;
+  Result<void> find(uint64_t hash, const Visit& visit) const { return find({hash, hash}, visit); }
+  Result<void> find(HashRange hashes, const Visit& visit) const;
   // Errors also: wait_cancelled.
   Result<void> scan(const Visit& visit, const std::function<bool()>& must_stop = {}) const;
 

@@ -192,15 +192,17 @@ Result<SpillSearch> find_spilled(const commit::Store& store, const SpillKey& key
 }
 
 Result<int64_t> visit_spilled(const commit::Store& store, uint64_t after,
-                              const std::function<void(const SpillEntry&)>& visit) {
+                              const std::function<void(const SpillEntry&)>& visit,
+                              std::optional<HashRange> hashes) {
   const uint64_t spilled = find_spilled_word(store, Tables(store)).load_relaxed();
   if (spilled == 0) return int64_t{-1};
   CatalogHead head;
   RunWalk walk(store, spilled, find_filter(store, spilled, head));
+  const auto take = [&](const SpillEntry& entry) {
+    if (SpillRange{after, spilled}.has(entry.position())) visit(entry);
+  };
   const auto scan = [&](const RunReader& run) {
-    return run.scan([&](const SpillEntry& entry) {
-      if (SpillRange{after, spilled}.has(entry.position())) visit(entry);
-    });
+    return hashes ? run.find(*hashes, take) : run.scan(take);
   };
   while (walk.is_ready()) {
     if (after >= spilled) return walk.forgotten_ms();

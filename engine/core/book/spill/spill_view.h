@@ -9,6 +9,7 @@
 
 #include "book/layout.h"
 #include "book/spill/filter_file.h"
+#include "book/spill/run_reader.h"
 
 namespace casbook::book {
 
@@ -65,7 +66,8 @@ Result<SpillSearch> find_spilled(const commit::Store& store, const SpillKey& key
 // Visits every spilled entry after the position `after`, in no particular order. Returns
 // SpillSearch::forgotten_ms. Errors: spill_unreadable().
 Result<int64_t> visit_spilled(const commit::Store& store, uint64_t after,
-                              const std::function<void(const SpillEntry&)>& visit);
+                              const std::function<void(const SpillEntry&)>& visit,
+                              std::optional<HashRange> hashes = {});
 
 // Returns what this host has published, or an empty head.
 CatalogHead read_spill_figures(const commit::Store& store);

@@ -78,6 +78,15 @@ constexpr CommandText kGroupsRemoveText{
     "\n"
     "Examples:\n"
     "  casbook groups remove 2 --config /etc/casbook/demo.toml"};
+constexpr CommandText kGroupsSkipText{
+    "skip", "Finish an upgrade without the payment IDs of a lost group",
+    "After the upgrade from a release before 0.6, a group that has received slots takes\n"
+    "no new payment ID until it has asked all other groups for the IDs of those slots.\n"
+    "This command lets it go on without a group that will never answer. A payment ID\n"
+    "that has expired in that group, or in one whose history it has, can then pay again.\n"
+    "\n"
+    "Examples:\n"
+    "  casbook groups skip 3 --config /etc/casbook/demo.toml"};
 constexpr CommandText kGroupsShowText{"show", "Show the groups, their slots and their load",
                                       "Examples:\n"
                                       "  casbook groups show --config /etc/casbook/demo.toml"};
@@ -192,6 +201,7 @@ void add_groups_commands(Menu& menu) {
       menu, group, kGroupsRemoveText,
       {{"accept-differences", nullptr, "Remove the group despite differences"}, kBriefTimeout},
       "GROUP", "Number of the group");
+  add_groups_command(menu, group, kGroupsSkipText, {}, "GROUP", "Number of the lost group");
   add_groups_command(menu, group, kGroupsShowText, {});
   add_groups_command(menu, group, kGroupsPlanText, {kDrain});
   add_groups_command(menu, group, kGroupsApplyText, {kDrain, kTimeout});

@@ -115,12 +115,14 @@ void judge_admission(const BookStatus& status, const Common& common, Health& hea
     health.problems.push_back(admitted.error().message());
 }
 
-// These are warnings, because the accounts of this group are still served.
+// The troubles of other groups are warnings, because the accounts of this one are still served.
 void judge_groups(const Book& book, const BookStatus& status, const Common& common,
                   Health& health) {
   constexpr int64_t kCrossingTimeoutMs = 10'000;
   const auto core = BookAccess::core_of(book);
-  if (!book::SlotTable(core->store).head().is_member()) return;
+  const book::SlotHead head = book::SlotTable(core->store).head();
+  if (!head.is_member()) return;
+  if (head.awaits_ids) health.problems.push_back(book::awaiting_ids_refusal().detail);
   const book::HoldCounts holds = book::count_holds(core->store, core->tables);
   const int64_t age_ms =
       holds.crossings == 0 ? 0

@@ -118,9 +118,12 @@ Result<std::string> answer_group(Call& call, const sharding::Envelope& envelope)
   auto answer = sharding::answer_quick(**pinned_session, envelope);
   if (const auto* pause = std::get_if<sharding::Pause>(&envelope.request))
     keep_pause(service.peer_state, *pause);
-  if (auto* own = answer ? std::get_if<sharding::Description>(&*answer) : nullptr)
+  if (auto* own = answer ? std::get_if<sharding::Description>(&*answer) : nullptr) {
     own->trouble =
         service.peer_state.with([](SharedPeerState::State& state) { return state.move_trouble; });
+    if (own->trouble.empty() && (*pinned_session)->slots().head().awaits_ids)
+      own->trouble = book::awaiting_ids_refusal().detail;
+  }
   return encode_unless_failed(answer);
 }
 

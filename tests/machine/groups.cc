@@ -488,7 +488,8 @@ void retry_left_ids(Deployment& groups, const StoredSample& sample) {
     };
     const std::string balance =
         groups.call(name, [name](Gateway& gateway) { return tell_balance(gateway.book, name); });
-    require(balance == read("available") + "/" + read("held"), name + " has " + balance);
+    require(balance == read("available") + "/" + read("held"),
+            "the balance of " + name + " has changed");
   }
 }
 

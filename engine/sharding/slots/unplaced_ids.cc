@@ -52,6 +52,7 @@ std::optional<uint64_t> find_placed_content(const commit::Store& store, const bo
 uint64_t guess_placed_content(const PastPayment& payment) {
   const PaymentInfo recorded = payment.as_info();
   std::vector<uint64_t> names;
+  names.reserve(payment.lines.size());
   for (const PastPayment::Line& line : payment.lines)
     names.push_back(book::name_of({line.account}));
   return book::placed_content(make_whole_request(recorded), names,

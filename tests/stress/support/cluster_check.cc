@@ -18,15 +18,26 @@ void say(HostReport& report, const std::string& what) {
   std::snprintf(report.text + used, sizeof(report.text) - used, "  %s\n", what.c_str());
 }
 
+// The room into which a table may grow has no memory yet, and reading it would allocate that.
+std::vector<uint64_t> list_cells(const commit::Store& store) {
+  std::vector<uint64_t> units;
+  for (uint32_t number = 0; number < arena::kCellTableCount; ++number) {
+    const auto table = static_cast<arena::CellTable>(number);
+    const auto& cells = store.mapping().cells(table);
+    for (uint64_t index = 0; index < cells.count; ++index)
+      units.push_back(cells.first_unit + index * commit::units_of(store.words_in(table)));
+  }
+  return units;
+}
+
 uint64_t digest_of_cells(const std::string& book_name) {
   const auto mapping = arena::attach("/dev/shm", book_name, arena::Access::read_only);
   if (!mapping) return 0;
   const commit::Store store(**mapping);
   uint64_t digest = 1;
   std::vector<uint64_t> words;
-  for (uint64_t unit = 0; unit < store.units(); ++unit) {
+  for (const uint64_t unit : list_cells(store)) {
     const uint32_t count = store.word_count(unit);
-    if (count == 0) continue;
     commit::CellImage image;
     commit::peek_cell(store, unit, count, image);
     words = {unit, image.version};

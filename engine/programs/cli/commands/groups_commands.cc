@@ -82,7 +82,7 @@ constexpr CommandText kGroupsSkipText{
     "skip", "Finish an upgrade without the payment IDs of a lost group",
     "After the upgrade from a release before 0.6, a group that has received slots takes\n"
     "no new payment ID until it has asked all other groups for the IDs of those slots.\n"
-    "This command lets it go on without a group that will never answer. A payment ID\n"
+    "This command lets it continue without a group that will never answer. An ID\n"
     "that has expired in that group, or in one whose history it has, can then pay again.\n"
     "\n"
     "Examples:\n"

@@ -128,9 +128,13 @@ class LeftIds(Deployment, Scene):
             return
         self.install("left")
         self.start(self.two)
+        self.two.run("resize till --accounts 200")  # The wait has to outlast it.
         early = self.answers["requests"][0]["request"]
         with contextlib.closing(Wire(self.two.gateway.address)) as wire:
             self.assertRegex(wire(f"{early} TIMEOUT 300"), "slot_moving.*All groups have to be running")
+            # Group 1 has paid this ID, and this group has refused its late retry.
+            self.assertIn("slot_moving", wire(f"{self.answers['requests'][-1]['request']} TIMEOUT 300"))
+        self.assertEqual(self.two.ask("payment show till order", None)[0]["outcome"], "slot_moving")
         refused, = self.two.ask("pay till --id early --debit bank --credit bob --amount 5 --timeout 300ms", 4)
         self.assertEqual(refused["outcome"], "slot_moving")
         self.assertEqual(self.two.ask("payment show till early", None)[0]["outcome"], "slot_moving")

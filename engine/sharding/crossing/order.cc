@@ -44,6 +44,7 @@ std::optional<Result<Receipt>> find_answer(const api::Core& core, const Order& o
     return same.error();
   if (answer.code == book::kCrossing) return Code::outcome_unknown;
   if (answer.code == 0) return Receipt{{answer.position}, answer.time_ms, true};
+  if (slots.head().awaits_ids) return book::awaiting_ids_refusal();
   refusal.replayed = refusal.recorded = true;
   return refusal;
 }

@@ -186,7 +186,8 @@ Result<PaymentInfo> look_up(const commit::Store& store, const Tables& tables, co
   const std::optional<IdAnswer>& answer = *found;
   if (is_unreadable(answer)) return spill_unreadable();
   if (!answer && is_crossing) return PaymentInfo{.id = id, .refusal = Code::outcome_unknown};
-  if (!answer && head.awaits_ids) return awaiting_ids_refusal();
+  const bool is_unpaid = !answer || (answer->code != 0 && answer->code != kCrossing);
+  if (is_unpaid && head.awaits_ids) return awaiting_ids_refusal();
   if (!answer) return Code::payment_missing;
   PaymentInfo info;
   log::Record record;

@@ -111,6 +111,9 @@ Result<void> SlotCheck::admit(const Payment& payment) const {
 }
 
 Result<void> SlotCheck::check_comparable(const Payment& payment, const IdAnswer& found) const {
+  // The ID may have been paid in another group before this book refused it.
+  const bool is_refusal = found.code != 0 && found.code != kCrossing;
+  if (is_placed() && head_.awaits_ids && is_refusal) return awaiting_ids_refusal();
   if (!is_placed() || found.position <= head_.placed) return {};
   for (uint32_t i = 0; i < postings_of(payment).size(); ++i)
     if (read_name(store_, tables_, payment.postings()[i].account) == 0)

@@ -11,7 +11,8 @@ set(bindings ${CMAKE_CURRENT_SOURCE_DIR}/bindings)
 casbook_list_files(core_sources ${core} cc *)
 file(GLOB binding_sources CONFIGURE_DEPENDS bindings/c/*.cc)
 # The client, and what it needs of other parts. casbook_add_layer() leaves these sources out.
-casbook_list_files(casbook_client_sources ${engine} cc client/calls client/local client/remote client/wire service/requests)
+casbook_list_files(casbook_client_sources ${engine} cc client/calls client/local client/remote client/wire service/requests
+  service/execute)
 list(APPEND casbook_client_sources client/client.cc client/lease_lock.cc support/redis_url.cc support/stored_key.cc
   support/time_text.cc)
 file(GLOB_RECURSE public_headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/casbook/*.h)

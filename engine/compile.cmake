@@ -34,7 +34,7 @@ set(casbook_apart_sources journal/format.cc journal/segment_records.cc journal/s
 # Sources whose paths begin with the same one of these prefixes share a unit, and the first match counts. The
 # other sources of a target share one more. Add a prefix when a unit takes much more than a minute.
 set(casbook_unit_prefixes api/ book/pay/ book/ lease/
-    client/wire/ client/remote/ client/ service/requests/ support/redis_url support/stored_key support/time_text
+    client/wire/ client/remote/ client/ service/requests/ service/execute/ support/redis_url support/stored_key support/time_text
     protocol/messages support/ledger/ unit/client/ unit/core/book unit/core/ unit/programs/command unit/programs/
     unit/replication/)
 

@@ -3,7 +3,7 @@
 #include "base/processor.h"
 #include "client/calls/dispatcher.h"
 #include "client/calls/job_leases.h"
-#include "client/calls/validation.h"
+#include "service/requests/validation.h"
 #include "client/local/local_backend.h"
 #include "client/remote/remote_backend.h"
 

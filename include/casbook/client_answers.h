@@ -38,6 +38,7 @@ struct AccountView {
   Frozen frozen = Frozen::no;
   bool closed = false;
   int64_t opened_ms = 0;
+  Position position{};  // at which the account had these balances
 };
 
 struct HoldView {
@@ -52,6 +53,8 @@ struct HoldView {
   int64_t placed_ms = 0;
   int64_t ended_ms = 0;                                  // 0 while it is open
   std::optional<std::chrono::milliseconds> remaining{};  // absent if it has ended or never expires
+  Position placed{};
+  Position ended{};  // {} while it is open
 };
 
 struct PostingView {
@@ -89,6 +92,7 @@ struct PaymentView {
   std::string user{};             // of the gateway
   std::string counterparty{};     // in another group of a sharded deployment
   std::vector<Effect> effects{};  // on the account of a statement, or on the followed accounts
+  uint32_t counterparty_group = 0;
 };
 
 // `next` is the cursor of the next page. It is empty after the last one, which a subscription

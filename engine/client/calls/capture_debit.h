@@ -11,16 +11,6 @@
 
 namespace casbook::client {
 
-inline bool lacks_debit(const Transfer& transfer) {
-  return transfer.kind == PaymentKind::capture && !transfer.postings.empty() &&
-         !transfer.related.empty() &&
-         std::ranges::count(transfer.postings, Side::debit, &Transfer::Leg::side) == 0;
-}
-
-inline bool lacks_debit(const AnyRequest& request) {
-  return std::ranges::any_of(transfers_of(request), [](auto& one) { return lacks_debit(one); });
-}
-
 // Returns the read for the first capture that lacks its debit.
 AnyRequest make_hold_lookup(const AnyRequest& request);
 

@@ -6,7 +6,7 @@
 #include "client/calls/capture_debit.h"
 #include "client/calls/job_leases.h"
 #include "client/calls/resolution.h"
-#include "client/calls/validation.h"
+#include "service/requests/validation.h"
 
 namespace casbook::client {
 

@@ -11,9 +11,6 @@
 
 namespace casbook::client {
 
-constexpr size_t kLeaseOwnerBytesMax = 256;
-constexpr size_t kLeaseValueBytesMax = 64;
-
 // Returns "HOST pid N", followed by the request's value. It fits into the lease beside the name.
 std::string describe_holder(const AcquireLease& request);
 

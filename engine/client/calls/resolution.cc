@@ -2,6 +2,7 @@
 
 #include "base/probe.h"
 #include "service/requests/refusal_codes.h"
+#include "service/execute/printable.h"
 
 namespace casbook::client {
 
@@ -72,6 +73,7 @@ Ended resolve(Request& request) {
     return std::nullopt;
   }
   if (request.refusal) return resolve_ending(request);
+  if (result && !request.command) service::make_printable(*result);
   if (result) return Resolved<AnyAnswer>{std::exchange(result, Code{}), Resolution::paid};
   const Error& error = result.error();
   if (verdict == Verdict::failed || !service::is_refusal_code(error.code))

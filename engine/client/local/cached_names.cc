@@ -3,7 +3,7 @@
 #include <memory>
 
 #include "book/accounts/slot_table.h"
-#include "client/calls/validation.h"
+#include "service/requests/validation.h"
 #include "log/log_reader.h"
 #include "service/requests/resolver.h"
 #include "support/stored_key.h"

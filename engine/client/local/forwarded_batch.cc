@@ -1,7 +1,7 @@
 #include "client/local/forwarded_batch.h"
 
 #include "api/measured_waits.h"
-#include "client/local/flat_transfer.h"
+#include "client/calls/kept_transfer.h"
 #include "client/local/local_round.h"
 
 namespace casbook::client {
@@ -63,8 +63,7 @@ void ForwardedBatch::add_kept(const Backend::Submission& sent, const PaymentRequ
   CASBOOK_ASSERT(sent.tag && !is_confirmed_);
   const auto& asked = std::get<Transfer>(sent.request);
   const size_t offset = copies_.size();
-  copies_.resize(offset + flat_size(asked));
-  write_flat(asked, copies_.data() + offset);
+  service::flat::append(copies_, asked);
   write(resolved.payment, resolved.terms);
   const int64_t now_ns = base::monotonic_ns();
   members_.push_back(
@@ -107,7 +106,8 @@ void ForwardedBatch::submit(api::Caller& caller, int64_t now_ns) {
 }
 
 void ForwardedBatch::return_kept(Member& member, AttemptListener& listener) const {
-  auto request = std::make_shared<Request>(read_flat(copies_.data() + member.copy_offset),
+  const std::string_view copy = std::string_view(copies_).substr(member.copy_offset);
+  auto request = std::make_shared<Request>(read_kept_transfer(copy),
                                            member.timeout, member.began_ns);
   request->tag = std::exchange(member.kept_tag, std::nullopt);
   request->step = Step::forwarded;

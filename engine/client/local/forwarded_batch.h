@@ -78,7 +78,7 @@ class ForwardedBatch {
   std::vector<Member> members_;
   size_t resolved_count_ = 0;  // of the members that have a LocalTransfer
   int64_t kept_deadline_ns_ = kNever;
-  std::vector<char> copies_;
+  std::string copies_;
   api::RequestsWriter writer_;
   api::Bytes single_call_;
   api::CallPtr call_;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "client/local/file_view.h"
+#include "service/execute/reads.h"
 
 namespace casbook::client {
 
@@ -10,12 +11,11 @@ struct LocalReader {
   FileView& view;
   std::chrono::milliseconds search_time;  // as in FileView
 
-  Result<AccountView> read(const ReadAccount& request);
-  Result<HoldView> read(const ReadHold& request);
-  Result<SettingsView> read(const ReadSettings& request);
-  Result<HoldList> read(const ListHolds& request);
+  template <class Read>
+  Result<typename Read::Answer> read(const Read& request) {
+    return service::execute(request, {file.book, *file.core, service::Rights::all(), {}, search_time});
+  }
   Result<PaymentView> read(const FindPayment& request);
-  Result<PaymentPage> read(const ReadStatement& request);
   // Errors also: backpressure if it needs the history, and has no time for that.
   Result<PaymentPage> follow(const FollowPayments& request, const std::string& cursor);
 };

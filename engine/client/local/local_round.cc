@@ -275,7 +275,7 @@ void LocalRound::start_change(Request& request) {
     request.unchanged_since = request.stamp;
   if (!is_forwarded_)
     return commit_here(request, [&](Session& session) {
-      return as_done(commit_change(*call, session, {Level::memory, {}, request.unchanged_since}));
+      return as_done(service::commit_change(*call, session, {Level::memory, {}, request.unchanged_since}));
     });
   const auto read = [&asked = request.asked](const api::ForwardedCall& done) {
     if (is_one_of<OpenLedger>(asked)) return as_done(done.answer<LedgerInfo>());

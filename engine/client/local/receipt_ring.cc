@@ -1,6 +1,6 @@
 #include "client/local/receipt_ring.h"
 
-#include "client/local/flat_transfer.h"
+#include "client/calls/kept_transfer.h"
 
 namespace casbook::client {
 
@@ -17,13 +17,14 @@ RequestPtr PendingReceipt::make_request(AnyRequest asked, AnyAnswer answer, File
 [[gnu::flatten]] void ReceiptRing::push(const FilePtr& file, const PendingReceipt& commitment,
                                         const TaggedReceipt& receipt, const Transfer& transfer) {
   CASBOOK_ASSERT(!file_ || file_ == file);
-  const size_t bytes = flat_size(transfer);
-  if (end_ + bytes > copies_.size()) {
+  const size_t room = service::flat::bound(transfer);
+  if (end_ + room > copies_.size()) {
     std::shift_left(copies_.data(), copies_.data() + end_, static_cast<ptrdiff_t>(begin_));
     end_ -= std::exchange(begin_, 0);
-    copies_.resize(std::max(copies_.size(), 2 * (end_ + bytes)));
+    copies_.resize(std::max(copies_.size(), 2 * (end_ + room)));
   }
-  write_flat(transfer, copies_.data() + end_);
+  char* const copy = copies_.data() + end_;
+  const auto bytes = static_cast<size_t>(service::flat::write(copy, transfer) - copy);
   entries_.push_back({commitment, receipt, bytes});
   end_ += bytes;
   timeout_min_ = file_ ? std::min(timeout_min_, commitment.timeout) : commitment.timeout;
@@ -45,8 +46,8 @@ void ReceiptRing::take_reached(uint64_t lsn, std::vector<TaggedReceipt>& into) {
 
 RequestPtr ReceiptRing::take_oldest() {
   const TaggedReceipt& receipt = entries_.front().receipt;
-  RequestPtr request =
-      oldest().make_request(read_flat(copies_.data() + begin_), receipt.paid, file_);
+  RequestPtr request = oldest().make_request(
+      read_kept_transfer({copies_.data() + begin_, end_ - begin_}), receipt.paid, file_);
   request->tag = receipt.tag;
   pop();
   return request;

@@ -3,7 +3,7 @@
 
 #include "client/calls/backend.h"
 #include "client/calls/resolution.h"
-#include "client/calls/validation.h"
+#include "service/requests/validation.h"
 #include "client/wire/book_identity.h"
 #include "client/wire/reply_reader.h"
 

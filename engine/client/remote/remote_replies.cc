@@ -2,7 +2,8 @@
 #include "client/remote/remote_protocol.h"
 
 #include "client/calls/answer_views.h"
-#include "client/calls/validation.h"
+#include "service/requests/validation.h"
+#include "service/execute/reads.h"
 
 namespace casbook::client {
 
@@ -15,7 +16,7 @@ std::optional<Amount> read_optional_amount(const ReplyPart& amount, uint32_t sca
 
 Effect read_effect(const std::string& account, const ReplyPart& reply) {
   const uint32_t scale = reply["change"].scale();
-  return {printable(account),
+  return {(account),
           scale,
           reply["change"].amount(scale),
           reply["held_change"].amount(scale),
@@ -35,8 +36,8 @@ struct AnswerReader {
   const ReplyPart& reply;
 
   AnyAnswer operator()(const Transfer&) const { return read_paid(reply); }
-  AnyAnswer operator()(const ReadAccount&) const { return printable(read_account_view(reply)); }
-  AnyAnswer operator()(const ReadHold&) const { return printable(read_hold_view(reply)); }
+  AnyAnswer operator()(const ReadAccount&) const { return (read_account_view(reply)); }
+  AnyAnswer operator()(const ReadHold&) const { return (read_hold_view(reply)); }
 
   // A list of one transfer is sent as that transfer.
   AnyAnswer operator()(const Linked& list) const {
@@ -48,33 +49,33 @@ struct AnswerReader {
   }
 
   AnyAnswer operator()(const ListHolds&) const {
-    HoldList list{.next = format_page_cursor(reply["next"].position())};
+    HoldList list{.next = service::format_page_cursor(reply["next"].position())};
     for (const ReplyPart& hold : reply["holds"].items())
-      list.holds.push_back(printable(read_hold_view(hold)));
+      list.holds.push_back((read_hold_view(hold)));
     return list;
   }
 
   AnyAnswer operator()(const FindPayment&) const {
     PaymentView view =
-        printable(read_payment_view(reply.has("found") ? reply["found"]["payment"] : reply));
+        (read_payment_view(reply.has("found") ? reply["found"]["payment"] : reply));
     for (size_t i = 0; i < view.postings.size() && !reply["refunded"].is_nil(); ++i)
       view.postings[i].refunded = reply["refunded"].at(i).amount(view.postings[i].scale);
     return view;
   }
 
   AnyAnswer operator()(const ReadStatement& of) const {
-    PaymentPage page{.next = format_page_cursor(reply["next"].position())};
+    PaymentPage page{.next = service::format_page_cursor(reply["next"].position())};
     for (const ReplyPart& line : reply["payments"].items()) {
-      PaymentView& payment = page.payments.emplace_back(printable(read_payment_view(line)));
+      PaymentView& payment = page.payments.emplace_back((read_payment_view(line)));
       payment.effects.push_back(read_effect(find_spelling(of.account, payment), line));
     }
     return page;
   }
 
   AnyAnswer operator()(const FollowPayments&) const {
-    PaymentPage page{.next = printable(reply["next"].text())};
+    PaymentPage page{.next = (reply["next"].text())};
     for (const ReplyPart& event : reply["payments"].items()) {
-      PaymentView& payment = page.payments.emplace_back(printable(read_payment_view(event)));
+      PaymentView& payment = page.payments.emplace_back((read_payment_view(event)));
       payment.item = event["item"].count();
       const auto accounts = event["accounts"].items();
       for (size_t i = 0; i + 1 < accounts.size(); i += 2)
@@ -87,7 +88,7 @@ struct AnswerReader {
     SettingsView settings;
     const auto words = reply.items();
     for (size_t i = 0; i + 1 < words.size(); i += 2)
-      settings.values.emplace(printable(words[i].text()), printable(words[i + 1].text()));
+      settings.values.emplace((words[i].text()), (words[i + 1].text()));
     return settings;
   }
 

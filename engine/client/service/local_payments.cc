@@ -12,7 +12,7 @@
 
 namespace casbook::client {
 
-class LocalService::View final : public service::BookView, public AccountSource {
+class LocalService::View final : public service::BookView, public service::AccountSource {
  public:
   explicit View(LocalService& service) : service_(service) {}
 
@@ -73,7 +73,7 @@ Result<void> LocalService::change(const AnyRequest& request,
   }
   View view(*this);
   const auto call = resolve_change(request, view);
-  return call ? commit_change(*call, session(), how) : call.error();
+  return call ? service::commit_change(*call, session(), how) : call.error();
 }
 
 // Only a forwarded attempt can outlive the command.

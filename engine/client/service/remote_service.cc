@@ -8,7 +8,7 @@
 #include "base/quote.h"
 #include "book/accounts/slot_check.h"
 #include "book/posting_sums.h"
-#include "client/calls/validation.h"
+#include "service/requests/validation.h"
 
 namespace casbook::client {
 

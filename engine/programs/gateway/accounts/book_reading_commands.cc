@@ -11,7 +11,7 @@ namespace casbook::gateway {
 namespace {
 
 Result<void> begin_reading_book(Query& query, Right right, std::span<const Option<Query>> options) {
-  return begin_reading_here(query, 1, options, expect_right(query.call.user(), right));
+  return begin_reading_here(query, 1, options, query.call.user().expect(right));
 }
 
 // Writes the ledgers in which the user has one of the rights over some account.

@@ -97,7 +97,7 @@ Result<void> run_holds(Call& call) {
 Result<void> run_all_holds(Call& call) {
   static constexpr auto kOptions = level_options_and(kCursorOption, kCountOption);
   Query query{call};
-  const auto allowed = expect_right(call.user(), Right::read);
+  const auto allowed = call.user().expect(Right::read);
   if (auto begun = begin_reading_here(query, 1, kOptions, allowed); !begun) return begun;
   return answer_hold_page(query, {});
 }

@@ -58,7 +58,7 @@ Result<void> run_accounts(Call& call) {
   static constexpr auto kOptions =
       level_options_and(kTextCursorOption, kCountOption, kPositionOption<Query>);
   Query query{call};
-  const auto allowed = expect_right(call.user(), Right::read);
+  const auto allowed = call.user().expect(Right::read);
   if (auto begun = begin_reading_here(query, 1, kOptions, allowed); !begun) return begun;
   if (slots_of(call.service))
     return base::bad_argument("the accounts of a sharded deployment have no common position");
@@ -120,7 +120,7 @@ void write_lease(Reply& reply, const LeaseInfo& lease) {
 Result<void> run_leases(Call& call) {
   static constexpr auto kOptions = level_options_and(kTextCursorOption, kCountOption);
   Query query{call};
-  const auto allowed = expect_unrestricted_read(call.user());
+  const auto allowed = call.user().expect_unrestricted_read();
   if (auto begun = begin_reading_here(query, 1, kOptions, allowed); !begun) return begun;
   const auto leases = call.offload(
       call.service.ring_jobs, std::to_string(call.service.file_number),

@@ -91,15 +91,4 @@ Result<void> begin_reading_here(Query& query, size_t first_option,
   return allowed ? call.enter_to_read({}) : allowed;
 }
 
-Result<void> expect_right(const User& user, Right right) {
-  return user.has(right) ? Result<void>() : user.lacks(right);
-}
-
-Result<void> expect_unrestricted_read(const User& user) {
-  if (user.has_everywhere(Right::read)) return {};
-  return base::error_of(
-      Code::no_permission,
-      "user " + user.name + " does not have the permission read without a ledger or a prefix");
-}
-
 }  // namespace casbook::gateway

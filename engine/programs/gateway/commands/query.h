@@ -62,9 +62,4 @@ Error doubt_absence(const Query& query, const Error& error);
 Result<void> begin_reading_here(Query& query, size_t first_option,
                                 std::span<const Option<Query>> options,
                                 const Result<void>& allowed);
-// Returns no_permission unless the user has the right over something.
-Result<void> expect_right(const User& user, Right right);
-// Returns no_permission unless the user has `read` without a ledger or a prefix.
-Result<void> expect_unrestricted_read(const User& user);
-
 }  // namespace casbook::gateway

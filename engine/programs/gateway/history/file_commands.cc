@@ -26,7 +26,7 @@ Result<void> run_file_read(Call& call) {
           parse_within("count", call.words[3], 1, book::kFileBlocksInCallMax, query.count);
       !parsed)
     return parsed;
-  const auto allowed = expect_unrestricted_read(call.user());
+  const auto allowed = call.user().expect_unrestricted_read();
   if (auto begun = begin_reading_here(query, 4, level_options_and(), allowed); !begun) return begun;
   const auto blocks =
       call.offload(call.service.journal_jobs, std::to_string(call.service.file_number),
@@ -43,7 +43,7 @@ Result<void> run_file_read(Call& call) {
 Result<void> expect_keeper_of_files(const User& user) {
   if (!user.has_over_lease(Right::lease, book::kMessageLease))
     return user.lacks(Right::lease, book::kMessageLease);
-  return user.has(Right::pay) ? expect_unrestricted_read(user) : user.lacks(Right::pay);
+  return user.has(Right::pay) ? user.expect_unrestricted_read() : user.lacks(Right::pay);
 }
 
 // A mark takes a cell in the table of holds until the daemon moves it to disk.
@@ -92,7 +92,7 @@ Result<void> run_file_write(Call& call) {
 
 Result<void> run_file_tags(Call& call) {
   Query query{call};
-  const auto allowed = expect_unrestricted_read(call.user());
+  const auto allowed = call.user().expect_unrestricted_read();
   if (auto begun = begin_reading_here(query, 1, level_options_and(), allowed); !begun) return begun;
   const auto tags = call.offload(
       call.service.search_jobs, std::to_string(call.service.file_number),

@@ -42,7 +42,7 @@ auto offload_with_user(Call& call, JobQueue& queue, Work work) {
 Result<void> begin_asking_for_ids(Query& query) {
   const User& user = query.call.user();
   return begin_reading_here(query, 2, level_options_and(),
-                            expect_right(user, user.has(Right::pay) ? Right::pay : Right::read));
+                            user.expect(user.has(Right::pay) ? Right::pay : Right::read));
 }
 
 struct IdUseReport {
@@ -144,7 +144,7 @@ struct IdScan {
 
 Result<void> run_ids(Call& call) {
   Query query{call};
-  const auto allowed = expect_unrestricted_read(call.user());
+  const auto allowed = call.user().expect_unrestricted_read();
   if (auto begun = begin_reading_here(query, 3, level_options_and(kCursorOption), allowed); !begun)
     return begun;
   const auto page = offload_with_user(call, call.service.search_jobs,
@@ -188,7 +188,7 @@ Result<TaggedPage> read_tagged(const std::shared_ptr<api::Core>& core, std::stri
 
 Result<void> run_tagged(Call& call) {
   Query query{call};
-  const auto allowed = expect_unrestricted_read(call.user());
+  const auto allowed = call.user().expect_unrestricted_read();
   if (auto begun = begin_reading_here(query, 2, level_options_and(kCursorOption), allowed); !begun)
     return begun;
   const auto page = offload_with_user(

@@ -39,7 +39,7 @@ Result<void> run_find_payment(Call& call) {
   PaymentId id;
   if (auto parsed = parse_id("payment id", call.words[1], id); !parsed) return parsed;
   Query query{call};
-  const auto allowed = expect_right(call.user(), Right::read);
+  const auto allowed = call.user().expect(Right::read);
   if (auto begun = begin_reading_here(query, 2, kOptions, allowed); !begun) return begun;
   if (query.is_recent && query.position)
     return base::bad_argument("RECENT, POSITION: expected at most one of them");
@@ -158,7 +158,7 @@ Result<void> run_search(Call& call) {
       level_options_and(kFromOption, kToOption, kTextCursorOption, kCountOption,
                         kAccountOption<Query>, Option<Query>{"id", 1, take_searched_id});
   Query query{call};
-  const auto allowed = expect_right(call.user(), Right::read);
+  const auto allowed = call.user().expect(Right::read);
   if (auto begun = begin_reading_here(query, 1, kOptions, allowed); !begun) return begun;
   const auto request = make_past_request(query);
   if (!request) return request.error();

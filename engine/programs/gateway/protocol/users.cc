@@ -12,8 +12,6 @@ namespace casbook::gateway {
 
 namespace {
 
-constexpr std::array<std::string_view, 7> kRightNames = {"read",     "lease",   "pay",    "manage",
-                                                         "settings", "operate", "cluster"};
 constexpr size_t kHashBytesMax = 127;
 constexpr uint32_t kQuotaMax = 100'000'000;
 
@@ -34,8 +32,8 @@ std::string_view take_user_word(std::string_view& text) {
 // A colon with nothing after it is refused: an empty variable in a template must not grant all.
 std::optional<Permission> parse_permission(std::string_view word) {
   bool has_more = word.find(':') != word.npos;
-  const auto* const known =
-      std::find(kRightNames.begin(), kRightNames.end(), take_until(word, ":"));
+  using service::kRightNames;
+  const auto* const known = std::ranges::find(kRightNames, take_until(word, ":"));
   if (known == kRightNames.end()) return std::nullopt;
   Permission permission{static_cast<Right>(known - kRightNames.begin())};
   if (!has_more) return permission;
@@ -104,67 +102,6 @@ const char* add_user_word(std::string_view word, User& user) {
 
 }  // namespace
 
-bool User::has(Right right) const {
-  return std::any_of(permissions.begin(), permissions.end(),
-                     [&](const Permission& one) { return one.right == right; });
-}
-
-bool User::has_everywhere(Right right) const {
-  return std::any_of(permissions.begin(), permissions.end(), [&](const Permission& one) {
-    return one.right == right && one.ledger.empty() && one.prefix.empty();
-  });
-}
-
-bool User::has_over_ledger(Right right, std::string_view ledger) const {
-  return std::any_of(permissions.begin(), permissions.end(), [&](const Permission& one) {
-    return one.right == right && (one.ledger.empty() || one.ledger == ledger) && one.prefix.empty();
-  });
-}
-
-// Uses the canonical form, so that no spelling of an ID has more rights than another.
-bool User::has_over_account(Right right, std::string_view ledger, const AccountId& id) const {
-  return std::any_of(permissions.begin(), permissions.end(), [&](const Permission& one) {
-    return one.right == right && (one.ledger.empty() || one.ledger == ledger) &&
-           (one.prefix.empty() || base::canonical_text(id.value).starts_with(one.prefix));
-  });
-}
-
-bool User::has_within_ledger(Right right, std::string_view ledger) const {
-  return std::any_of(permissions.begin(), permissions.end(), [&](const Permission& one) {
-    return one.right == right && (one.ledger.empty() || one.ledger == ledger);
-  });
-}
-
-bool User::has_over_id(Right right, const AccountId& id) const {
-  return std::any_of(permissions.begin(), permissions.end(), [&](const Permission& one) {
-    return one.right == right && has_over_account(right, one.ledger, id);
-  });
-}
-
-bool User::may_read_setting(std::string_view key) const {
-  if (key.starts_with(kUserSettingPrefix)) return false;
-  return std::any_of(permissions.begin(), permissions.end(), [&](const Permission& one) {
-    return one.right == Right::settings && key.starts_with(one.prefix);
-  });
-}
-
-bool User::has_over_lease(Right right, std::string_view lease) const {
-  return std::any_of(permissions.begin(), permissions.end(), [&](const Permission& one) {
-    return (one.right == right || one.right == Right::lease) && one.ledger.empty() &&
-           lease.starts_with(one.prefix);
-  });
-}
-
-Error User::lacks(Right right, std::string_view object) const {
-  std::string detail = "user " + name + " does not have the permission ";
-  detail += kRightNames[static_cast<size_t>(right)];
-  if (!object.empty())
-    detail += " for " + base::quoted(object);
-  else if (has(right))
-    detail += " for the account concerned";
-  return base::error_of(Code::no_permission, std::move(detail));
-}
-
 // All spellings of an ID are judged by one text, so two users whose prefixes do not overlap share
 // no ID. A digest does not show the text that it stands for, and is refused.
 Result<void> User::check_payment_id_slow(const PaymentId& id) const {
@@ -180,7 +117,7 @@ Result<User> parse_user(std::string_view name, std::string_view text) {
   if (name.empty() || name.size() > kUserNameBytesMax ||
       !std::all_of(name.begin(), name.end(), is_plain))
     return base::bad_argument("user: expected a name of 1 to 64 ASCII characters, without =");
-  User user{.name = std::string(name)};
+  User user{{.name = std::string(name)}};
   size_t count = 0;
   for (std::string_view word; !(word = take_user_word(text)).empty();) {
     ++count;

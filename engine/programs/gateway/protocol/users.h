@@ -11,22 +11,17 @@
 #include <string_view>
 #include <vector>
 
-#include <casbook/types.h>
+#include "service/requests/rights.h"
 
 namespace casbook::gateway {
 
 // The user of a connection that has not authenticated, and of AUTH without a name.
 constexpr std::string_view kDefaultUser = "default";
 
-// The key of a user's setting is this prefix followed by the name.
-constexpr std::string_view kUserSettingPrefix = "gateway.user.";
 
-enum class Right { read, lease, pay, manage, settings, operate, cluster };
-
-struct Permission {
-  Right right;
-  std::string ledger{}, prefix{};  // an empty one matches everything
-};
+using service::kUserSettingPrefix;
+using service::Permission;
+using service::Right;
 
 struct Credentials {
   std::string password_hash;
@@ -44,28 +39,10 @@ struct Quotas {
   std::string id_prefix{};
 };
 
-struct User {
-  std::string name;
+struct User : service::Rights {
   Credentials credentials{};
-  std::vector<Permission> permissions{};
   Quotas quotas{};
 
-  // Returns whether it has the right over anything.
-  bool has(Right right) const;
-  bool has_everywhere(Right right) const;
-  // Returns whether it has the right over every account of the ledger.
-  bool has_over_ledger(Right right, std::string_view ledger) const;
-  bool has_over_account(Right right, std::string_view ledger, const AccountId& id) const;
-  // Returns whether it has the right over some account of the ledger.
-  bool has_within_ledger(Right right, std::string_view ledger) const;
-  // Returns whether it would have the right over an account with this ID in some ledger.
-  bool has_over_id(Right right, const AccountId& id) const;
-  // The settings that define users are never readable, because they hold password hashes.
-  bool may_read_setting(std::string_view key) const;
-  // `lease` includes `read`.
-  bool has_over_lease(Right right, std::string_view lease) const;
-  // Returns no_permission, naming the right and its object, if there is one.
-  Error lacks(Right right, std::string_view object = {}) const;
   // Returns no_permission if the user is confined to other payment IDs.
   Result<void> check_payment_id(const PaymentId& id) const {
     return quotas.id_prefix.empty() ? Result<void>() : check_payment_id_slow(id);

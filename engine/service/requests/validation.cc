@@ -1,11 +1,10 @@
-#include "client/calls/validation.h"
+#include "service/requests/validation.h"
 
 #include <casbook/lease_step.h>
 
 #include "api/subscription_pages.h"
 #include "base/limits.h"
 #include "book/pay/compound.h"
-#include "client/calls/capture_debit.h"
 #include "support/stored_key.h"
 
 namespace casbook::client {
@@ -20,6 +19,8 @@ constexpr int64_t kDateMsMax = int64_t{1} << 48;
 // Keeps the first error of several checks.
 class Checks {
  public:
+  explicit Checks(Texts texts = Texts::utf8) : texts_(texts) {}
+
   const Result<void>& result() const { return result_; }
 
   Checks& also(Result<void> checked) {
@@ -132,7 +133,8 @@ class Checks {
   }
 
   [[gnu::noinline]] Checks& utf8_slow(const char* field, std::string_view value) {
-    return base::is_utf8(value) ? *this : also(bad_word(field, "UTF-8", value));
+    if (texts_ == Texts::bytes || base::is_utf8(value)) return *this;
+    return also(bad_word(field, "UTF-8", value));
   }
 
   [[gnu::noinline]] Checks& text_slow(const char* field, std::string_view value, size_t min,
@@ -144,6 +146,7 @@ class Checks {
         value));
   }
 
+  const Texts texts_;
   Result<void> result_;
 };
 
@@ -203,6 +206,7 @@ void name_transfer(const Transfer& of, NamedRequests& list, Checks& checks) {
     service::NamedPosting& posting = into.postings.emplace_back();
     check_leg(leg, checks.id("account", leg.account, posting.account));
     posting.side = leg.side;
+    posting.spelling.append(leg.account);
     posting.ledger.append(leg.ledger.empty() ? of.ledger : leg.ledger);
     posting.amount = leg.amount;
   }
@@ -227,12 +231,12 @@ Result<void> check_options(const ClientOptions& options) {
   return checks.also(check_timeout(options.timeout)).result();
 }
 
-Result<void> check_request(const AnyRequest& request) {
+Result<void> check_request(const AnyRequest& request, Texts texts) {
   if (is_one_of<Transfer, Linked>(request)) {
     NamedRequests named;
-    return name_transfers(request, named);
+    return name_transfers(transfers_of(request), is_one_of<Linked>(request), texts, named);
   }
-  Checks checks;
+  Checks checks(texts);
   std::visit(checks, request);
   return checks.result();
 }
@@ -248,16 +252,15 @@ Result<void> check_request(const AnyRequest& request) {
   return checks.result();
 }
 
-Result<void> name_transfers(const AnyRequest& request, NamedRequests& into) {
+Result<void> name_transfers(std::span<const Transfer> transfers, bool is_list, Texts texts,
+                            NamedRequests& into) {
   CASBOOK_ASSERT(into.empty());
-  const bool is_list = is_one_of<Linked>(request);
-  const auto transfers = transfers_of(request);
   size_t postings = 0;
   for (const Transfer& transfer : transfers) postings += transfer.postings.size();
   if (is_list && (transfers.empty() || transfers.size() > book::kLinkedPaymentsMax ||
                   postings > kLinkedPostingsMax))
     return base::bad_argument("transfers: expected 1 to 32, with at most 64 postings");
-  Checks checks;
+  Checks checks(texts);
   for (size_t i = 0; i < transfers.size(); ++i) {
     name_transfer(transfers[i], into, checks);
     if (is_list && checks.result())

@@ -3,13 +3,16 @@
 #pragma once
 
 #include <cstring>
+#include <casbook/client.h>
 
-#include "client/calls/backend.h"
 #include "service/requests/named_request.h"
+#include "service/requests/request_kinds.h"
 
 namespace casbook::client {
 
 constexpr size_t kDecimalBytesMax = 80;
+constexpr size_t kLeaseOwnerBytesMax = 256;
+constexpr size_t kLeaseValueBytesMax = 64;
 
 // Returns whether all bytes are from 1 to 127, as in nearly every text.
 inline bool is_ascii_without_nul(std::string_view text) {
@@ -35,14 +38,21 @@ inline bool has_terms(const Transfer& of) {
          of.closes_account || of.balanced != BalancedSide::none || of.original != Position{};
 }
 
+// A Client takes only UTF-8. The command and a gateway take any bytes that the book does.
+enum class Texts : uint8_t { utf8, bytes };
+
 using NamedRequests = boost::container::small_vector<service::NamedRequest, 1>;
 
 Result<void> check_options(const ClientOptions& options);
 Result<void> check_timeout(std::chrono::milliseconds timeout);
 // Makes all checks that need no book.
-Result<void> check_request(const AnyRequest& request);
-// Makes those checks for a Transfer or a Linked, and converts it for the ledger service.
-Result<void> name_transfers(const AnyRequest& request, NamedRequests& into);
+Result<void> check_request(const AnyRequest& request, Texts texts = Texts::utf8);
+// Makes those checks for a Transfer or the members of a Linked, and converts them for the resolver.
+Result<void> name_transfers(std::span<const Transfer> transfers, bool is_list, Texts texts,
+                            NamedRequests& into);
+inline Result<void> name_transfers(const AnyRequest& request, NamedRequests& into) {
+  return name_transfers(transfers_of(request), is_one_of<Linked>(request), Texts::utf8, into);
+}
 // Makes them for a transfer without `amount` and `payer`, except that it parses no ID.
 Result<void> check_fields(const Transfer& transfer);
 Result<AccountLimits> limits_of(const Bounds& bounds, uint32_t scale);

@@ -1,12 +1,12 @@
-// The attempts that open or change a ledger or an account in a book of this host.
+// The executor of the requests that open or change a ledger or an account.
 #pragma once
 
 #include "api/forward/calls.h"
-#include "client/calls/validation.h"
+#include "service/requests/validation.h"
 
 #include <casbook/session.h>
 
-namespace casbook::client {
+namespace casbook::service {
 
 class AccountSource {
  public:
@@ -17,7 +17,7 @@ class AccountSource {
 };
 
 // Returns the call for the request, which is then forwarded or committed.
-Result<api::AnyCall> resolve_change(const AnyRequest& request, AccountSource& source);
+Result<api::AnyCall> resolve_change(const client::AnyRequest& request, AccountSource& source);
 Result<void> commit_change(const api::AnyCall& call, Session& session, const ChangeOptions& how);
 
-}  // namespace casbook::client
+}  // namespace casbook::service

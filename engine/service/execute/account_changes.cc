@@ -1,24 +1,24 @@
-#include "client/local/account_changes.h"
+#include "service/execute/account_changes.h"
 
-namespace casbook::client {
+namespace casbook::service {
 
-Result<api::AnyCall> resolve_change(const AnyRequest& request, AccountSource& source) {
-  if (const auto* const ledger = std::get_if<OpenLedger>(&request))
+Result<api::AnyCall> resolve_change(const client::AnyRequest& request, AccountSource& source) {
+  if (const auto* const ledger = std::get_if<client::OpenLedger>(&request))
     return {api::OpenLedgerCall{ledger->name, ledger->scale}};
-  if (const auto* const opening = std::get_if<OpenAccount>(&request)) {
+  if (const auto* const opening = std::get_if<client::OpenAccount>(&request)) {
     const auto scale = source.find_scale(opening->ledger);
     const auto limits = scale ? limits_of(opening->bounds, *scale) : scale.error();
     if (!limits) return limits.error();
-    return {api::OpenAccountCall{checked_account(opening->account),
+    return {api::OpenAccountCall{client::checked_account(opening->account),
                                  {opening->ledger, *limits, opening->code}}};
   }
   CASBOOK_ASSERT(find_changed_account(request) != nullptr);
   const auto account = source.describe_account(*find_changed_account(request));
   if (!account) return account.error();
-  if (is_one_of<CloseAccount>(request)) return {api::CloseAccountCall{account->account}};
-  if (is_one_of<ReopenAccount>(request)) return {api::ReopenAccountCall{account->account}};
-  const auto& asked = std::get<ChangeAccount>(request);
-  const auto limits = limits_of(asked.bounds.value_or(Bounds{}), account->scale);
+  if (client::is_one_of<client::CloseAccount>(request)) return {api::CloseAccountCall{account->account}};
+  if (client::is_one_of<client::ReopenAccount>(request)) return {api::ReopenAccountCall{account->account}};
+  const auto& asked = std::get<client::ChangeAccount>(request);
+  const auto limits = limits_of(asked.bounds.value_or(client::Bounds{}), account->scale);
   if (!limits) return limits.error();
   api::ChangeAccountCall call{account->account, {{}, asked.code, asked.frozen}};
   if (asked.bounds) call.change.limits = *limits;
@@ -38,4 +38,4 @@ Result<void> commit_change(const api::AnyCall& call, Session& session, const Cha
   return session.reopen_account(std::get<api::ReopenAccountCall>(call).account, how);
 }
 
-}  // namespace casbook::client
+}  // namespace casbook::service

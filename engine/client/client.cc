@@ -3,9 +3,9 @@
 #include "base/processor.h"
 #include "client/calls/dispatcher.h"
 #include "client/calls/job_leases.h"
-#include "service/requests/validation.h"
 #include "client/local/local_backend.h"
 #include "client/remote/remote_backend.h"
+#include "service/requests/validation.h"
 
 namespace casbook::client {
 

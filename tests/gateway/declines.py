@@ -4,6 +4,7 @@ import signal
 import socket
 import uuid
 
+import flat
 from cases import CASBOOK, BookCase, payment
 from forwarding import ForwardingCase
 from harness.wire import Refusal, encode, fields
@@ -167,7 +168,7 @@ class Forwarded(ForwardingCase):
     def test_the_row_of_a_run_that_has_ended_does_not_pay_after_a_decline(self):
         self.host, paused = self.leader(), self.followers()[0].gateway
         run, request = paused.connect(), payment("row", payee="carol")
-        run("CASBOOK.IDENTITY 1")  # `apply` begins with this.
+        flat.read_stamp(run)  # `apply` begins with this.
         paused.pause()
         self.addCleanup(paused.send_signal, signal.SIGCONT)
         run.send(request).socket.shutdown(socket.SHUT_WR)

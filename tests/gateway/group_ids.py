@@ -1,6 +1,7 @@
 """One payment ID pays once in a group, and the order of a payment's debits does not matter in any."""
 import json
 
+import flat
 from cases import payment
 from group_sales import SaleCase
 from groups import ALICE, BANK, BOB, SHOP
@@ -38,7 +39,8 @@ class OneId(SaleCase):
                         f"CASBOOK.REFUND p EUR OF shop-funds AMOUNT 1 ACCOUNT {SHOP}"):
             self.assert_refused(self.ask(request), "payment_conflict")
         self.assert_refused(self.ask(f"CASBOOK.PAYBATCH EUR 1 p {SHOP} {ALICE} 1")[0], "payment_conflict")
-        self.assertEqual(self.pay(f"CASBOOK.ENDATTEMPTS p ACCOUNT {SHOP}")["used"], 1)
+        ended = [flat.ask(host.gateway.connect(), flat.end_attempts("p", SHOP)) for host in (self.one, self.two)]
+        self.assertEqual([one.number() for one in ended if isinstance(one, flat.Reader)], [1])
         self.assertEqual(self.all_funds(), "99.00/0.00 0.00/0.00 9.00/2.00")
 
     def test_a_refund_that_debits_two_groups_is_paid_once_in_any_order(self):

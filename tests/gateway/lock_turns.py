@@ -1,4 +1,5 @@
 """The options on which the client's leases are built: TICKET, STAMP, STAMPED and TOKEN."""
+import flat
 from cases import BookCase
 from forwarding import ForwardingCase
 from harness.wire import fields
@@ -8,12 +9,12 @@ from owned_locks import FOREVER, join_line
 def expect_ended_attempt(case, wire, other):
     for key, kind in ("k", ""), ("s", "SHARED"):
         request = f"CASBOOK.LOCK {key} me TTL forever {kind} STAMP "
-        stamp = fields(wire("CASBOOK.IDENTITY 1"))["position"]
+        stamp = flat.read_stamp(wire)
         case.assertEqual(other(f"CASBOOK.CANCEL {key} me STAMPED"), 0)
         refusal = wire(request + stamp)
         case.assert_refused(refusal, "wait_cancelled.* is the stamp for the next attempt")
         case.assertIsNone(wire(f"CASBOOK.TOKEN {key} me"))
-        case.assertTrue(wire(request + fields(other("CASBOOK.IDENTITY 1"))["position"]).isdigit())
+        case.assertTrue(wire(request + flat.read_stamp(other)).isdigit())
 
 
 def expect_turn_without_grant(case, holder, gateway):

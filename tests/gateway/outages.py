@@ -4,6 +4,7 @@ import signal
 import socket
 import time
 
+import flat
 from cases import BookCase, GroupCase, Host, payment
 from forwarding import RELEASE, ForwardingCase, ForwardingHost
 from harness.wire import Refusal, encode, fields
@@ -214,7 +215,7 @@ class AnyHost(ForwardingCase):
             pass
         *runs, hasty = (gateway.connect() for _ in range(7))
         for wire in *runs, hasty:
-            wire("CASBOOK.IDENTITY 1")  # `apply` begins with this.
+            flat.read_stamp(wire)  # `apply` begins with this.
         hasty.send(payment("early") + " TIMEOUT 300").send(payment("late", payer="alice", payee="shop") + " TIMEOUT 60000")
         self.assert_refused(hasty.read(), "backpressure|outcome_unknown")
         self.assert_refused(hasty.read(), "outcome_unknown")

@@ -11,6 +11,7 @@ from typing import Any
 
 from access import hashed
 from casbook import Client, Error
+import flat
 from cases import CASBOOK, BookCase, Case, Gateway, GroupCase, Host, needs
 from forwarding import ForwardingCase
 from groups import ALICE, BANK, BOB, SHOP, ClusterCase
@@ -297,21 +298,26 @@ class Tls(BookCase):
 class Doubts(BookCase):
     is_served = has_accounts = True
     PAY = "pay B --id p --debit bank --credit alice --amount 1 --timeout 500ms"
+    PAYMENT = rb"^\x00\x00|CASBOOK\.PAY"
 
-    def start_proxy(self, *replies: bytes, command: bytes = b"CASBOOK.PAY", meanwhile: Any = lambda: None) -> str:
-        """Passes requests to the gateway, but replaces the replies to `command` in turn. b"" closes the connection."""
+    def start_proxy(self, *replies: Any, request: bytes = PAYMENT, meanwhile: Any = lambda: None) -> str:
+        """Passes requests to the gateway, but replaces the replies to those that match `request` in turn.
+
+        A reply is RESP, or a list with an outcome. b"" closes the connection.
+        """
         left, gateway = list(replies), self.gateway
 
         class Handler(socketserver.BaseRequestHandler):
             def handle(self) -> None:
                 with socket.create_connection(gateway.address) as onward:
-                    while request := self.request.recv(65536):
-                        onward.sendall(request)
+                    while sent := self.request.recv(65536):
+                        onward.sendall(sent)
                         reply = onward.recv(65536)
-                        if command + b"\r" in request and left and not (reply := left.pop(0)):
+                        tags = [tag for tag, body in flat.list_requests(sent) if re.search(request, body, re.S)]
+                        if tags and left and not (reply := left.pop(0)):
                             meanwhile()
                             return
-                        self.request.sendall(reply)
+                        self.request.sendall(flat.reply(tags[0], *reply) if isinstance(reply, list) else reply)
 
         server = socketserver.ThreadingTCPServer(("127.0.0.1", 0), Handler)
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()
@@ -320,11 +326,10 @@ class Doubts(BookCase):
         return f"redis://127.0.0.1:{server.server_address[1]}"
 
     def test_a_payment_without_a_definite_reply_is_sent_again_and_is_never_refused(self) -> None:
-        transient = (b"", b"-CLUSTERDOWN not_leader retry=now - x\r\n", b"-TRYAGAIN\r\n",
-                     b"-CASBOOK backpressure retry=now - x\r\n")
+        transient = (b"", *([flat.failure(code, True)] for code in ("io_error", "not_leader", "backpressure")))
         self.assertTrue(ask(self.PAY.replace("500ms", "30s"), self.start_proxy(*transient))["replayed"])
-        for replies in ([transient[1]] * 999, [b"", b"-NOPERM no_permission retry=after_change - x\r\n"],
-                        [b"", b"-CASBOOK quarantined retry=after_change - x\r\n"], [b"*2\r\n+position\r\n:1\r\n"],
+        for replies in ([transient[1]] * 999, [b"", [flat.failure("no_permission", False)]],
+                        [b"", [flat.failure("quarantined", False)]], [[flat.numbers(1, 0, 1)]],
                         [b"*1\r\n" * 99] * 999, [b"$99999999999\r\n"] * 999):
             self.assertEqual(ask(self.PAY, self.start_proxy(*replies), 4)["outcome"], "outcome_unknown", replies[:2])
         self.assertEqual(self.available("alice"), "1.00")
@@ -332,28 +337,29 @@ class Doubts(BookCase):
     def test_a_resent_change_of_an_account_does_not_overwrite_a_later_one(self) -> None:
         self.gateway = start_with_users(self.host, USERS, "--socket", "none")
         direct = url_of(self.gateway)
-        for verb, command, opposite, field in (("unfreeze", b"CHANGEACCOUNT", "freeze", "frozen"),
-                                               ("reopen", b"REOPENACCOUNT", "close", "closed")):
+        for verb, request, opposite, field in (("unfreeze", rb"^\x00\x04", "freeze", "frozen"),
+                                               ("reopen", rb"^\x00\x06", "close", "closed")):
             line, undo = (f"account {each} B alice --timeout 30s" for each in (verb, opposite))
             casbook(undo, direct, 0)
-            proxy = self.start_proxy(b"", command=command, meanwhile=lambda: casbook(undo, direct, 0))
+            proxy = self.start_proxy(b"", request=request, meanwhile=lambda: casbook(undo, direct, 0))
             self.assertEqual(ask(line, proxy, 1)["outcome"], "account_changed")
             self.assertTrue(ask("account show B alice", direct)[field])
-            self.assertEqual(ask(line, self.start_proxy(b"", command=command))["level"], "durable")
+            self.assertEqual(ask(line, self.start_proxy(b"", request=request))["level"], "durable")
             self.assertFalse(ask("account show B alice", direct)[field])
 
     def test_a_gateway_with_another_protocol_is_refused_at_once(self) -> None:
         wire = self.gateway.connect()
-        for request in "CASBOOK.IDENTITY", "CASBOOK.IDENTITY PIN", "CASBOOK.IDENTITY 2 OTHER":
+        for request in "CASBOOK.IDENTITY", "CASBOOK.IDENTITY PIN":  # as from release 0.5
             self.assert_refused(wire(request), "^CASBOOK bad_argument retry=never reason=other_protocol .*gateways first")
-        numbered = f"-{wire('CASBOOK.IDENTITY 2')}\r\n".encode()
-        unnumbered = b'-CASBOOK bad_argument retry=never - option: expected only PIN, got "1"\r\n'
+        numbered = f"-{wire.send_bytes(flat.batch(protocol=3)).read()}\r\n".encode()
+        unnumbered = b"-ERR unknown command 'CASBOOK.BATCH'\r\n"
+        login = re.escape(flat.identify()[:2])
         for refusal, cause in (numbered, "has another protocol"), (unnumbered, "is older than this program"):
-            # The login is one pipeline, whose first reply is OK. A second attempt would reach the real gateway, and succeed.
-            refused = casbook(self.PAY, self.start_proxy(b"+OK\r\n" + refusal, command=b"CASBOOK.IDENTITY"), 4)
+            # A second attempt would reach the real gateway, and succeed.
+            refused = casbook(self.PAY, self.start_proxy(refusal, request=login), 4)
             self.assertRegex(refused.stderr, f"{cause}.*gateways first")
             with self.assertRaisesRegex(Error, f"{cause}.*gateways first"):
-                Client(self.start_proxy(b"+OK\r\n" + refusal, command=b"CASBOOK.IDENTITY"))
+                Client(self.start_proxy(refusal, request=login))
         self.assertEqual(self.available("alice"), "0.00")
 
     def test_the_reason_and_the_amount_of_a_refusal_are_fields(self) -> None:

@@ -75,7 +75,7 @@ class ResentByName(ClientScene):
 
     def test_an_unfreeze_that_has_timed_out_does_not_lift_a_later_freeze(self):
         self.stalled.change_account("alice", frozen="credits")
-        self.relay.held_back_from = b"CASBOOK.CHANGEACCOUNT"
+        self.relay.held_back_from = b"\0\4\5alice"  # the flat ChangeAccount
         with self.raises(Unresolved, "outcome_unknown"):
             self.stalled.change_account("alice", frozen="no", timeout=1)
         self.client.change_account("alice", frozen="credits")

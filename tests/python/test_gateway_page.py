@@ -18,7 +18,7 @@ EXAMPLES = {"ledger": "EUR", "account": "bank", "postings": "DEBIT bank 1 CREDIT
             "ms": "60000", "seconds": "1", "start": "0", "end": "1", "numkeys": "0", "script": "return(1)",
             "count": "1", "debit": "bank", "credit": "alice", "level": "best", "scale": "2", "cursor": "now",
             "series": "3", "index": "1", "bytes": "\0" * 88, "tag": "1", "command": "CANCEL",
-            "protocol": "1", "limit": "0", "numbers": "1", "which": "no", "n": "999", "position": str(1 << 48 | 1), "...": ""}
+            "protocol": "2", "frames": "", "limit": "0", "numbers": "1", "which": "no", "n": "999", "position": str(1 << 48 | 1), "...": ""}
 
 
 def list_quoted(cell):

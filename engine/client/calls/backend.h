@@ -49,6 +49,8 @@ class Backend {
   virtual Result<void> start_threads(AttemptListener& listener) = 0;
   // May make the first attempt of a transfer on the caller's thread.
   virtual Ended commit_directly(Submission&) { return std::nullopt; }
+  // Returns whether that attempt can also commit it.
+  virtual bool commits_here() const { return false; }
   // Passes all transfers that it has kept to the listener. After the last call, it keeps none.
   virtual void return_kept(bool /*is_last*/) {}
   // Begins an attempt of each request. The thread of a blocking call may wait briefly for a level.

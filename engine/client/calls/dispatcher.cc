@@ -142,7 +142,7 @@ Ended Dispatcher::submit(const AnyRequest& request, uint64_t tag, Timeout timeou
   Backend::Submission sent{guarded ? *guarded : request, choose_timeout(request, timeout), tag};
   if (auto allowed = check_call(sent); !allowed) return unresolved(allowed.error());
   // At `memory`, a transfer that ends at once needs no room.
-  const bool is_immediate = options_.level == Level::memory;
+  const bool is_immediate = options_.level == Level::memory && backend_->commits_here();
   if (is_immediate)
     if (Ended ended = commit_directly(sent)) return ended;
   // A lease whose release were refused would be renewed for ever. A lock would only ask again.

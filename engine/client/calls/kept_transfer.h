@@ -1,5 +1,5 @@
-// A submitted transfer that a backend keeps as flat bytes, because most end with a receipt and never
-// need a Request.
+// A submitted transfer that a backend keeps as flat bytes, because most end with a receipt and
+// never need a Request.
 #pragma once
 
 #include "client/calls/request.h"

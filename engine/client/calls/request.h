@@ -27,9 +27,8 @@ struct Attempt {
 // more of the reply.
 struct CommandExtras {
   std::span<const service::NamedRequest> members{};  // which the Transfer only summarises
-  uint32_t scale = 0;                                // of a changed account that it has read
-  std::string level{};                               // of a change
-  RespValue reply{};
+  service::AskedLevel level{};                       // of a change
+  std::string reply{};
 };
 
 // Where an attempt by name continues. The first five have a thread each, because they block.

@@ -1,8 +1,8 @@
 #include "client/calls/resolution.h"
 
 #include "base/probe.h"
-#include "service/requests/refusal_codes.h"
 #include "service/execute/printable.h"
+#include "service/requests/refusal_codes.h"
 
 namespace casbook::client {
 

@@ -17,7 +17,7 @@ AttachedBook::Identity AttachedBook::identity() const {
 
 // The mapping outlasts the file's name, so payments need not note anything.
 void AttachedBook::note_durable(const AttachedFile& file) {
-  const LogOutline outline = LogOutline::read(*file.core);
+  const LogOutline outline = read_outline(*file.core);
   was_handed_over_ = file.core->has_retired();
   const arena::ForkPause pause;
   identity_.marks.note(outline);
@@ -25,7 +25,7 @@ void AttachedBook::note_durable(const AttachedFile& file) {
 
 Result<void> AttachedBook::check_marks(const api::Core& next) {
   using Finding = DurableMarks::Finding;
-  const LogOutline outline = LogOutline::read(next);
+  const LogOutline outline = read_outline(next);
   const Finding finding = identity_.marks.judge(outline);
   // The file that a running daemon has rebuilt is about to catch up.
   if (finding == Finding::behind && was_handed_over_) return {};

@@ -3,9 +3,9 @@
 #include <memory>
 
 #include "book/accounts/slot_table.h"
-#include "service/requests/validation.h"
 #include "log/log_reader.h"
 #include "service/requests/resolver.h"
+#include "service/requests/validation.h"
 #include "support/stored_key.h"
 
 namespace casbook::client {

@@ -4,13 +4,15 @@
 #include <forward_list>
 
 #include "api/fetched_payments.h"
-#include "service/execute/account_changes.h"
 #include "client/local/attached_book.h"
+#include "service/execute/account_changes.h"
 #include "service/requests/resolver.h"
 
 namespace casbook::client {
 
-class FileView final : public service::BookView, public service::AccountSource, private api::HistorySource {
+class FileView final : public service::BookView,
+                       public service::AccountSource,
+                       private api::HistorySource {
  public:
   // With a `search_time` of 0, the view never blocks, and is postponed if it needs the history.
   // It looks into `fetched`, which is of the same file, before it asks the daemon for a record.

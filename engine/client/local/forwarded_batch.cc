@@ -107,8 +107,8 @@ void ForwardedBatch::submit(api::Caller& caller, int64_t now_ns) {
 
 void ForwardedBatch::return_kept(Member& member, AttemptListener& listener) const {
   const std::string_view copy = std::string_view(copies_).substr(member.copy_offset);
-  auto request = std::make_shared<Request>(read_kept_transfer(copy),
-                                           member.timeout, member.began_ns);
+  auto request =
+      std::make_shared<Request>(read_kept_transfer(copy), member.timeout, member.began_ns);
   request->tag = std::exchange(member.kept_tag, std::nullopt);
   request->step = Step::forwarded;
   listener.adopt(request);

@@ -151,6 +151,7 @@ class LocalBackend final : public Backend {
     sent.is_kept = forwarder_.try_keep(sent);
     return sent.is_kept ? std::nullopt : direct_.commit(sent);
   }
+  bool commits_here() const override { return true; }
   void return_kept(bool is_last) override {
     watcher_.return_kept(is_last);
     forwarder_.return_kept(is_last);

@@ -13,7 +13,8 @@ struct LocalReader {
 
   template <class Read>
   Result<typename Read::Answer> read(const Read& request) {
-    return service::execute(request, {file.book, *file.core, service::Rights::all(), {}, search_time});
+    return service::execute(request,
+                            {file.book, *file.core, service::Rights::all(), {}, search_time});
   }
   Result<PaymentView> read(const FindPayment& request);
   // Errors also: backpressure if it needs the history, and has no time for that.

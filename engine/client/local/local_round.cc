@@ -275,12 +275,11 @@ void LocalRound::start_change(Request& request) {
     request.unchanged_since = request.stamp;
   if (!is_forwarded_)
     return commit_here(request, [&](Session& session) {
-      return as_done(service::commit_change(*call, session, {Level::memory, {}, request.unchanged_since}));
+      return as_done(
+          service::commit_change(*call, session, {Level::memory, {}, request.unchanged_since}));
     });
-  const auto read = [&asked = request.asked](const api::ForwardedCall& done) {
-    if (is_one_of<OpenLedger>(asked)) return as_done(done.answer<LedgerInfo>());
-    return is_one_of<OpenAccount>(asked) ? as_done(done.answer<Account>())
-                                         : as_done(done.answer<void>());
+  const auto read = [kind = call->index()](const api::ForwardedCall& done) {
+    return as_done(service::read_change_answer(kind, done));
   };
   forwarded_.push_back({caller_.submit(*call, forwarding_of(request)), read});
 }

@@ -3,20 +3,14 @@
 #include "base/clock.h"
 #include "client/calls/answer_views.h"
 #include "client/calls/resolution.h"
-#include "client/remote/remote_protocol.h"
+#include "client/remote/remote_requests.h"
+#include "service/requests/validation.h"
 
 namespace casbook::client {
 
 namespace {
 
 constexpr int64_t kRenewalRetryNs = 20 * base::kNsPerMs;
-
-bool is_stale_and_empty(const GatewayReply& reply) {
-  const auto is_so = read_reply(reply.value, [](ReplyPart page) {
-    return page.has("stale_ms") && page["payments"].items().empty();
-  });
-  return is_so && *is_so;
-}
 
 void note_release(const Request& request, bool was_held) {
   if (request.released) request.released->note_release(was_held);
@@ -40,26 +34,26 @@ void RemoteAttempts::finish(const RequestPtr& request, Attempt attempt) {
   if (request->arrival == 0 || request->last.result || !request->is_abandoned())
     return finished_.push_back(request);
   // The lease is kept free for this waiter until its turn is used or given back.
-  const std::string& name = std::get<AcquireLease>(request->asked).name;
-  GatewayRequest command = write_lock_command("CASBOOK.CANCEL", name, request->holder);
-  command.words.insert(command.words.end(), {"TICKET", std::to_string(request->arrival)});
-  command.is_tagged = true;
-  router_.send(
-      {std::move(command), [this, request](GatewayReply&) { finished_.push_back(request); }});
+  service::LockRequest cancel = make_lock_request(
+      service::LockAction::cancel, std::get<AcquireLease>(request->asked).name, request->holder);
+  cancel.ticket = request->arrival;
+  GatewayRequest sent = write_lock_request(cancel);
+  sent.is_detached = true;
+  router_.send({std::move(sent), [this, request](GatewayReply&) { finished_.push_back(request); }});
 }
 
 template <class Proceed>
 void RemoteAttempts::ask(const RequestPtr& request, GatewayRequest&& command, Proceed proceed) {
   if (request->command) {
     command.lane = Lane::payments;
-    command.is_tagged = false;
-    if (command.is_change)
-      command.words.insert(command.words.end(), {"LEVEL", request->command->level});
+    command.is_detached = false;
+    if (command.is_change) command.level = request->command->level;
   }
   auto done = [this, request, proceed](GatewayReply& reply) {
     reply.value ? proceed(request, reply) : finish(request, read_failure(*request, reply));
   };
-  router_.send({std::move(command), std::move(done), &request->has_ended});
+  const auto has_ended = [asked = request.get()](bool) { return asked->is_abandoned(); };
+  router_.send({std::move(command), std::move(done), has_ended});
 }
 
 void RemoteAttempts::start(const RequestPtr& request) {
@@ -72,52 +66,39 @@ void RemoteAttempts::start(const RequestPtr& request) {
   else if (request->released && request->released->is_in_doubt())
     end_acquisition(request);
   else
-    send(request, 0);
+    send(request);
 }
 
-void RemoteAttempts::send(const RequestPtr& request, uint32_t scale, bool has_read_ledgers) {
-  std::string missing_ledger;
-  auto command = write_request(*request, *router_.facts(), scale, missing_ledger);
-  if (!missing_ledger.empty() && !has_read_ledgers) return read_ledgers(request, missing_ledger);
-  if (!command) return finish(request, {command.error()});
-  command->is_tagged |= command->slot && may_cross_groups(request->asked, *command->slot, router_);
-  ask(request, std::move(*command), [this](const RequestPtr& same, GatewayReply& reply) {
-    const bool is_turn =
-        is_one_of<AcquireLease>(same->asked) && reply.value->type == RespValue::Type::integer;
-    if (!is_turn) return finish(same, read_success(*same, reply));
-    same->arrival = static_cast<uint64_t>(std::max<int64_t>(reply.value->integer, 0));
-    start(same);
-  });
+void RemoteAttempts::send(const RequestPtr& request) {
+  // The facts are absent for a moment after a restore.
+  if (!router_.facts()) return start(request);
+  auto sent = write_request(*request, *router_.facts());
+  if (!sent) return finish(request, {sent.error()});
+  sent->is_detached |= sent->slot && may_cross_groups(request->asked, *sent->slot, router_);
+  ask(request, std::move(*sent), std::bind_front(&RemoteAttempts::take_reply, this));
 }
 
-// An attempt is granted either before the first command, and is then released, or never.
+void RemoteAttempts::take_reply(const RequestPtr& request, GatewayReply& reply) {
+  if (!reply.value) return finish(request, read_failure(*request, reply));
+  if (is_one_of<AcquireLease, ReleaseLease>(request->asked))
+    return take_lock_answer(request, reply);
+  finish(request, read_success(*request, reply));
+}
+
+// An attempt is granted either before the first request, and is then released, or never.
 void RemoteAttempts::end_acquisition(const RequestPtr& request) {
   const Holding& lease = *request->released;
-  GatewayRequest command =
-      write_lock_command("CASBOOK.CANCEL", lease.fence().lease, lease.holder());
-  command.words.emplace_back("STAMPED");
-  command.is_tagged = true;
-  ask(request, std::move(command),
-      [this](const RequestPtr& same, GatewayReply&) { send(same, 0); });
-  // That reply waits for a sync, which may outlast this process. So a first release goes at once.
-  command = write_lock_command("CASBOOK.UNLOCK", lease.fence().lease, lease.holder());
-  command.is_tagged = true;
-  router_.send({std::move(command), [](GatewayReply&) {}});
-}
-
-// The reply waits for the best level, so no failover can give one of its ledgers another scale. The
-// group that opens the ledger is asked first, but the others have it too.
-void RemoteAttempts::read_ledgers(const RequestPtr& request, const std::string& missing) {
-  GatewayRequest command{.words = {"CASBOOK.BOOK", "LEVEL", "best"},
-                         .group = request->repeat_count,
-                         .lane = Lane::reads};
-  if (request->repeat_count == 0) command.slot = slot_of(missing);
-  ask(request, std::move(command), [this](const RequestPtr& same, GatewayReply& reply) {
-    auto facts = read_reply(reply.value, BookFacts::read);
-    if (!facts || !router_.facts()) return finish(same, {malformed_reply(), Verdict::repeat});
-    router_.facts()->scales = std::move(facts->scales);
-    send(same, 0, true);
-  });
+  const auto write = [&](service::LockAction action) {
+    service::LockRequest lock = make_lock_request(action, lease.fence().lease, lease.holder());
+    lock.ends_attempts = action == service::LockAction::cancel;
+    GatewayRequest sent = write_lock_request(lock);
+    sent.is_detached = true;
+    return sent;
+  };
+  ask(request, write(service::LockAction::cancel),
+      [this](const RequestPtr& same, GatewayReply&) { send(same); });
+  // That answer waits for a sync, which may outlast this process. So a first release goes at once.
+  router_.send({write(service::LockAction::unlock), [](GatewayReply&) {}});
 }
 
 // Even the first attempt names the account's position, because it may arrive after a later change.
@@ -131,15 +112,18 @@ void RemoteAttempts::change_account(const RequestPtr& request, const std::string
     return finish(request, {base::error_of(Code::outcome_unknown,
                                            "another attempt could overwrite a later change"),
                             Verdict::failed});
-  if (request->command) return send(request, request->command->scale);
-  ask(request, {.words = {"CASBOOK.ACCOUNT", account}, .slot = slot, .lane = Lane::reads},
+  if (has_position) return send(request);
+  const AnyRequest read = ReadAccount{account};
+  ask(request,
+      {.bytes = service::flat::encode(service::Family::client, read),
+       .slot = slot,
+       .lane = Lane::reads},
       [=, this](const RequestPtr& same, GatewayReply& reply) {
         if (same->group != router_.identify_group(slot)) return start(same);
-        const auto scale = read_reply(reply.value, [&](ReplyPart found) {
-          if (!has_position) same->unchanged_since = found["position"].position();
-          return found["available"].scale();
-        });
-        scale ? send(same, *scale) : finish(same, {scale.error(), Verdict::failed});
+        const auto found = read_answer<AccountView>(reply.value);
+        if (!found) return finish(same, {found.error(), Verdict::failed});
+        same->unchanged_since = found->position;
+        send(same);
       });
 }
 
@@ -147,10 +131,10 @@ void RemoteAttempts::end_attempts(const RequestPtr& request) {
   const FloorKey key = *find_floor_key(request->asked);
   if (!key.payer && router_.facts()->is_sharded)
     return finish(request, {*request->refusal, Verdict::failed});
-  ask(request, write_ending_command(key), [this](const RequestPtr& same, GatewayReply& reply) {
-    finish(same, {as_done(read_reply(reply.value, [&](ReplyPart ended) {
-             return same->is_id_used = ended["used"].flag();
-           }))});
+  ask(request, write_ending_request(key), [this](const RequestPtr& same, GatewayReply& reply) {
+    const auto is_used = read_answer<service::EndAttempts::Answer>(reply.value);
+    same->is_id_used = is_used && *is_used;
+    finish(same, {as_done(is_used)});
   });
 }
 
@@ -168,38 +152,46 @@ Attempt RemoteAttempts::read_failure(Request& request, const GatewayReply& reply
     router_.leave(reply.gateway, error);
     return {error, Verdict::repeat};
   }
-  if (is_one_of<Linked>(request.asked) && transfers_of(request.asked).size() == 1)
-    error.payment = 0;
+  if (is_list_of_one(request.asked)) error.payment = 0;
   return make_attempt(error);
 }
 
 Attempt RemoteAttempts::read_success(Request& request, GatewayReply& reply) {
-  if (is_one_of<AcquireLease>(request.asked)) return read_grant(request, reply);
-  if (is_one_of<FollowPayments>(request.asked) && is_stale_and_empty(reply)) {
-    router_.leave(reply.gateway, host_is_stale());
-    return {host_is_stale(), Verdict::repeat};
+  if (request.command) {
+    request.command->reply = std::move(*reply.value);
+    return {AnyAnswer(Done{})};
   }
-  note_release(request, reply.value->type != RespValue::Type::nil);
-  auto answer =
-      read_reply(reply.value, [&](ReplyPart all) { return read_answer(request.asked, all); });
-  if (request.command) request.command->reply = std::move(*reply.value);
+  auto answer = read_answer_of(request.asked, reply.value);
   if (answer) return {std::move(answer)};
   if (!is_read(request.asked)) request.is_in_doubt = true;
   return {answer.error(), Verdict::failed};
 }
 
-Attempt RemoteAttempts::read_grant(Request& request, const GatewayReply& reply) {
+void RemoteAttempts::take_lock_answer(const RequestPtr& request, const GatewayReply& reply) {
   CASBOOK_ASSERT(backend_ != nullptr);
-  const auto& claim = std::get<AcquireLease>(request.asked);
-  if (reply.value->type == RespValue::Type::nil) return {Code::lease_held};
-  request.is_in_doubt = true;
-  auto fence =
-      read_reply(reply.value, [&](ReplyPart token) { return read_fence(claim.name, token); });
-  if (!fence) return {fence.error(), Verdict::failed};
-  const auto lease = std::make_shared<RemoteHolding>(std::move(*fence), request.holder, claim.ttl,
-                                                     reply.sent_ns, backend_->number());
+  const auto answer = read_answer<service::LockRequest::Answer>(reply.value);
+  if (!answer) {
+    request->is_in_doubt = true;
+    return finish(request, {answer.error(), Verdict::failed});
+  }
+  const bool is_nil = std::holds_alternative<std::monostate>(*answer);
+  if (request->released) {
+    note_release(*request, !is_nil);
+    return finish(request, {AnyAnswer(Done{})});
+  }
+  if (is_nil) return finish(request, {Code::lease_held});
+  if (const auto* const turn = std::get_if<int64_t>(&*answer)) {
+    request->arrival = static_cast<uint64_t>(std::max<int64_t>(*turn, 0));
+    return start(request);
+  }
+  request->is_in_doubt = true;
+  const auto& claim = std::get<AcquireLease>(request->asked);
+  const auto [epoch, token] = std::get<service::FencingToken>(*answer);
+  const auto lease =
+      std::make_shared<RemoteHolding>(Fence{claim.name, token, epoch}, request->holder, claim.ttl,
+                                      reply.sent_ns, backend_->number());
   schedule_renewal(lease, 0);
-  return {AnyAnswer(HeldLease(lease))};
+  finish(request, {AnyAnswer(HeldLease(lease))});
 }
 
 void RemoteAttempts::schedule_renewal(const std::shared_ptr<RemoteHolding>& lease,
@@ -208,12 +200,13 @@ void RemoteAttempts::schedule_renewal(const std::shared_ptr<RemoteHolding>& leas
     renewals_.emplace(std::max(*due_ns, base::boot_clock_ns() + pause_ns_min), lease);
 }
 
-// Renewals are not tagged, so the silence of their gateway shows soon.
+// Renewals are not detached, so the silence of their gateway shows soon.
 void RemoteAttempts::renew(const std::shared_ptr<RemoteHolding>& lease) {
   const auto expiry = *expiries_.emplace(lease->expires_ns(), lease).first;
   router_.send({lease->write_renewal(), [this, lease, expiry](GatewayReply& reply) {
                   expiries_.erase(expiry);
-                  const bool is_taken = lease->take_renewal(reply.value, reply.sent_ns);
+                  const bool is_taken = lease->take_renewal(
+                      read_answer<service::LockRequest::Answer>(reply.value), reply.sent_ns);
                   schedule_renewal(lease, is_taken ? 0 : kRenewalRetryNs);
                 }});
 }

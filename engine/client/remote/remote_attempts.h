@@ -20,19 +20,21 @@ class RemoteAttempts {
   // Waits as GatewayRouter::advance() does, and returns the requests whose attempts have ended.
   std::vector<RequestPtr> advance(int64_t until_ns, int wake = -1);
 
+  // Finishes an attempt that was sent in another way. Its request may be one of a run.
+  void take_reply(const RequestPtr& request, GatewayReply& reply);
+
  private:
+  Attempt read_failure(Request& request, const GatewayReply& reply);
   void finish(const RequestPtr& request, Attempt attempt);
   // Calls `proceed` with the reply, or finishes the attempt with its error.
   template <class Proceed>
   void ask(const RequestPtr& request, GatewayRequest&& command, Proceed proceed);
-  Attempt read_failure(Request& request, const GatewayReply& reply);
-  void send(const RequestPtr& request, uint32_t scale, bool has_read_ledgers = false);
-  void read_ledgers(const RequestPtr& request, const std::string& missing);
+  void send(const RequestPtr& request);
   void change_account(const RequestPtr& request, const std::string& account);
   void end_attempts(const RequestPtr& request);
   void end_acquisition(const RequestPtr& request);
   Attempt read_success(Request& request, GatewayReply& reply);
-  Attempt read_grant(Request& request, const GatewayReply& reply);
+  void take_lock_answer(const RequestPtr& request, const GatewayReply& reply);
   void renew(const std::shared_ptr<RemoteHolding>& lease);
   void schedule_renewal(const std::shared_ptr<RemoteHolding>& lease, int64_t pause_ns_min);
 

@@ -10,6 +10,7 @@
 #include "arena/os_file.h"
 #include "base/atomic.h"
 #include "client/calls/resolution.h"
+#include "client/remote/kept_runs.h"
 #include "client/remote/remote_attempts.h"
 
 namespace casbook::client {
@@ -82,11 +83,23 @@ class RemoteBackend final : public Backend {
   Result<uint64_t> find_book_number() override { return attempts_->router().facts()->book; }
 
   Result<void> start_threads(AttemptListener& listener) override {
+    kept_.set_listener(listener);
     return start_loop(thread_, "casbook-client", [&] { return run_turn(listener); });
   }
 
+  Ended commit_directly(Submission& sent) override {
+    if (kept_.keep(sent)) post([] {});
+    return std::nullopt;
+  }
+
+  void return_kept(bool is_last) override { kept_.return_kept(is_last); }
+
   void start(Requests requests) override {
-    post([&] { inbox_.started.insert(inbox_.started.end(), requests.begin(), requests.end()); });
+    const auto needs_attempt = [](const RequestPtr& one) { return one->step != Step::forwarded; };
+    if (std::ranges::any_of(requests, needs_attempt))
+      post([&] {
+        std::ranges::copy_if(requests, std::back_inserter(inbox_.started), needs_attempt);
+      });
   }
 
   void note_ended(Requests requests) override {
@@ -155,7 +168,8 @@ class RemoteBackend final : public Backend {
     if (std::exchange(is_in_turn_, true)) attempts_->router().disconnect({Code::no_memory});
     if (news.has_abandoned_waits) attempts_->router().cancel_abandoned_waits();
     for (const RequestPtr& request : news.started) attempts_->start(request);
-    const std::vector<RequestPtr> finished = attempts_->advance(kNever, wake_.fd());
+    const std::vector<RequestPtr> finished =
+        attempts_->advance(kept_.send_due(*attempts_), wake_.fd());
     update_known_book();
     listener.settle(finished);
     is_in_turn_ = false;
@@ -168,6 +182,7 @@ class RemoteBackend final : public Backend {
   KnownBook known_book_;  // for reopen(); a ForkPause guards its changes
   const arena::OsFile wake_{arena::make_event()};
   std::optional<RemoteAttempts> attempts_;  // Only the thread uses it.
+  KeptRuns kept_;
   bool is_in_turn_ = false;
   std::thread thread_;
   std::mutex mutex_;

@@ -6,22 +6,25 @@
 
 namespace casbook::client {
 
-GatewayRequest write_lock_command(const char* verb, const std::string& name, const HolderId& holder,
-                                  std::chrono::milliseconds ttl) {
+service::LockRequest make_lock_request(service::LockAction action, const std::string& name,
+                                       const HolderId& holder) {
   std::string owner = holder.description + " #";
   for (int shift = 60; shift >= 0; shift -= 4) owner += "0123456789abcdef"[holder.id >> shift & 15];
-  GatewayRequest request{
-      .words = {verb, name, owner, "ENTRY", "1"}, .slot = slot_of(name), .lane = Lane::leases};
-  if (ttl.count() != 0)
-    request.words.insert(request.words.end(), {"TTL", std::to_string(ttl.count())});
-  return request;
+  return {.action = action, .key = name, .owner = std::move(owner), .entry = "1"};
+}
+
+GatewayRequest write_lock_request(const service::LockRequest& request) {
+  return {.bytes = service::encode_link_request(request),
+          .slot = slot_of(request.key),
+          .lane = Lane::leases};
 }
 
 GatewayRequest RemoteHolding::write_renewal() const {
-  GatewayRequest request = write_lock_command("CASBOOK.RENEW", fence().lease, holder(), ttl_);
-  const std::string epoch = fence().epoch == 0 ? "" : std::to_string(fence().epoch) + ":";
-  request.words.insert(request.words.end(), {"TOKEN", epoch + std::to_string(fence().token.value)});
-  return request;
+  service::LockRequest renewal =
+      make_lock_request(service::LockAction::renew, fence().lease, holder());
+  renewal.ttl = ttl_;
+  renewal.token = {fence().epoch, fence().token};
+  return write_lock_request(renewal);
 }
 
 int64_t RemoteHolding::expires_ns() {
@@ -53,15 +56,16 @@ std::optional<int64_t> RemoteHolding::renewal_due_ns() {
   return due_ns - due_ns % (pause_ns / 4);  // Leases with the same TTL then share their syncs.
 }
 
-bool RemoteHolding::take_renewal(const Result<RespValue>& reply, int64_t sent_ns) {
-  if (reply ? reply->type != RespValue::Type::integer : reply.error().code != Code::lease_expired)
-    return false;
+bool RemoteHolding::take_renewal(const Result<service::LockRequest::Answer>& reply,
+                                 int64_t sent_ns) {
+  const int64_t* const is_renewed = reply ? std::get_if<int64_t>(&*reply) : nullptr;
+  if (reply ? !is_renewed : reply.error().code != Code::lease_expired) return false;
   const std::lock_guard lock(mutex_);
   if (has_ended(judge().state)) return true;
   answered_ns_ = sent_ns;
   is_revoking_ = !reply;
   if (reply) confirmed_ns_ = sent_ns;
-  if (reply && reply->integer != 1) end_ = LeaseState::revoked;
+  if (reply && *is_renewed != 1) end_ = LeaseState::revoked;
   return true;
 }
 

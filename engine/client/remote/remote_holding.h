@@ -5,9 +5,10 @@
 
 namespace casbook::client {
 
-// Returns CASBOOK.LOCK, .RENEW, .CANCEL or .UNLOCK. Its ENTRY makes it safe to repeat.
-GatewayRequest write_lock_command(const char* verb, const std::string& name, const HolderId& holder,
-                                  std::chrono::milliseconds ttl = {});
+// Its entry makes the request safe to repeat.
+service::LockRequest make_lock_request(service::LockAction action, const std::string& name,
+                                       const HolderId& holder);
+GatewayRequest write_lock_request(const service::LockRequest& request);
 
 // Times are of the boot clock, and are read before a request is sent. So the lease never ends
 // earlier in the book than here, unless it is revoked.
@@ -23,7 +24,7 @@ class RemoteHolding final : public Holding {
   // Returns nothing once the lease has ended.
   std::optional<int64_t> renewal_due_ns();
   // Returns false if the reply says nothing about the lease.
-  bool take_renewal(const Result<RespValue>& reply, int64_t sent_ns);
+  bool take_renewal(const Result<service::LockRequest::Answer>& reply, int64_t sent_ns);
   void note_superseded() override;
   void stop() override;
   void note_release(bool was_held) override;

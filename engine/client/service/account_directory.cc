@@ -3,7 +3,7 @@
 #include "base/assert.h"
 #include "base/limits.h"
 #include "book/accounts/accounts.h"
-#include "client/remote/remote_protocol.h"
+#include "client/service/reply_reader.h"
 #include "service/requests/request_fields.h"
 #include "support/amount_text.h"
 

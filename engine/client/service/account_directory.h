@@ -4,7 +4,7 @@
 #include <deque>
 #include <unordered_map>
 
-#include "client/wire/reply_reader.h"
+#include "client/service/reply_reader.h"
 #include "service/ledger_service.h"
 
 namespace casbook::client {

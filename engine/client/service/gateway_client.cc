@@ -6,8 +6,38 @@
 #include "base/duration.h"
 #include "client/calls/resolution.h"
 #include "service/ledger_service.h"
+#include "service/requests/command_requests.h"
 
 namespace casbook::client {
+
+namespace {
+
+Result<RespValue> parse_text_reply(const Result<std::string>& reply) {
+  if (!reply) return reply.error();
+  std::vector<RespValue> values;
+  if (reply->empty()) return RespValue{};
+  if (!RespParser().feed(*reply, values) || values.size() != 1) return malformed_reply();
+  return std::move(values[0]);
+}
+
+}  // namespace
+
+std::vector<Result<RespValue>> GatewayClient::call_all(std::span<const TextRequest> commands) {
+  std::vector<GatewayRequest> requests;
+  for (const TextRequest& one : commands)
+    requests.push_back(
+        {.bytes = service::flat::encode(service::Family::command,
+                                        service::CommandRequest(service::TextCommand{one.words})),
+         .slot = one.slot,
+         .group = one.group,
+         .is_change = one.is_change,
+         .is_search = one.is_search,
+         .is_optional = one.is_optional,
+         .search_timeout = one.search_timeout});
+  std::vector<Result<RespValue>> replies;
+  for (const auto& reply : send_all(requests)) replies.push_back(parse_text_reply(reply));
+  return replies;
+}
 
 GatewayClient::GatewayClient(GatewayUrl url, std::chrono::milliseconds timeout, bool is_paying,
                              std::optional<uint64_t> book, std::optional<Level> read_level)
@@ -53,11 +83,12 @@ std::vector<Result<RespValue>> GatewayClient::run(Requests requests) {
     const Ended ended = resolve(request);
     if (!ended) return false;
     const bool is_in_doubt = request.is_in_doubt;
-    if (*ended)
-      replies[i] = std::move(request.command->reply);
-    else if (ended->resolution == Resolution::declined ||
-             (request.last.verdict == Verdict::answered &&
-              (!is_in_doubt || base::proof_of(ended->error().code) != base::Proof::nothing)))
+    if (*ended) {
+      replies[i] = parse_text_reply(request.command->reply);
+      if (!replies[i]) replies[i] = fail(replies[i].error(), true);
+    } else if (ended->resolution == Resolution::declined ||
+               (request.last.verdict == Verdict::answered &&
+                (!is_in_doubt || base::proof_of(ended->error().code) != base::Proof::nothing)))
       replies[i] = ended->error();
     else
       replies[i] = fail(ended->error(), is_in_doubt);
@@ -72,8 +103,8 @@ std::vector<Result<RespValue>> GatewayClient::run(Requests requests) {
   return replies;
 }
 
-std::vector<Result<RespValue>> GatewayClient::call_all(std::span<const GatewayRequest> commands) {
-  std::vector<Result<RespValue>> replies(commands.size(), Code::outcome_unknown);
+std::vector<Result<std::string>> GatewayClient::send_all(std::span<const GatewayRequest> commands) {
+  std::vector<Result<std::string>> replies(commands.size(), Code::outcome_unknown);
   std::vector<Verdict> verdicts(commands.size());
   std::vector<bool> doubts(commands.size());
   const auto round = [&](std::vector<size_t>& open) {

@@ -9,8 +9,20 @@
 #pragma once
 
 #include "client/remote/remote_attempts.h"
+#include "client/remote/remote_requests.h"
+#include "client/service/reply_reader.h"
 
 namespace casbook::client {
+
+struct TextRequest {
+  std::vector<std::string> words;
+  std::optional<uint32_t> slot{};
+  size_t group = 0;
+  bool is_change = false;
+  bool is_search = false;
+  bool is_optional = false;
+  std::chrono::milliseconds search_timeout = std::chrono::minutes(2);
+};
 
 class GatewayClient {
  public:
@@ -25,8 +37,10 @@ class GatewayClient {
   // Returns the replies. Precondition: each request has its CommandExtras.
   std::vector<Result<RespValue>> run(Requests requests);
   Result<RespValue> run(const RequestPtr& request) { return std::move(run({&request, 1})[0]); }
-  std::vector<Result<RespValue>> call_all(std::span<const GatewayRequest> commands);
-  Result<RespValue> call(const GatewayRequest& one) { return std::move(call_all({&one, 1})[0]); }
+  std::vector<Result<std::string>> send_all(std::span<const GatewayRequest> commands);
+  Result<std::string> send(const GatewayRequest& one) { return std::move(send_all({&one, 1})[0]); }
+  std::vector<Result<RespValue>> call_all(std::span<const TextRequest> commands);
+  Result<RespValue> call(const TextRequest& one) { return std::move(call_all({&one, 1})[0]); }
   // Returns the first failure that was not a gateway's reply to the request itself.
   const Result<void>& failure() const { return failure_; }
 

@@ -71,7 +71,7 @@ history::Movement read_movement(const ReplyPart& reply, const service::AccountRe
 // Requests the pages of a period, and passes each to `take`, which returns false to stop. `take`
 // prints, so `read` first makes a value of the whole page, and that is checked.
 template <class Read, class Take>
-Result<void> read_period(GatewayClient& client, GatewayRequest request,
+Result<void> read_period(GatewayClient& client, TextRequest request,
                          const service::AskedPeriod& period, Read read, Take take) {
   if (auto checked = service::check_period(period); !checked) return checked;
   std::vector<std::string>& words = request.words;
@@ -110,8 +110,8 @@ Result<std::vector<std::optional<service::StoredAnswer>>> RemoteService::find_an
   for (const std::string& list : join_lists(texts)) {
     const auto count = static_cast<size_t>(std::ranges::count(list, '\n')) + 1;
     // An ID moves with its payer, so a request that can be paid has its ID in a group that is up.
-    const GatewayRequest request{.words = {"CASBOOK.USED", list},
-                                 .is_optional = is_sharded() && !needs_all_groups_};
+    const TextRequest request{.words = {"CASBOOK.USED", list},
+                              .is_optional = is_sharded() && !needs_all_groups_};
     for (const auto& reply : ask_groups(request)) {
       if (request.is_optional && is_unavailable(reply)) continue;
       const auto read = read_reply(reply, [&](ReplyPart uses) {
@@ -138,8 +138,8 @@ api::Lookup<PaymentInfo> RemoteService::lookup(const PaymentId& id) {
 
 Result<service::PaymentReport> RemoteService::report_payment(const api::PaymentSelector& selector) {
   const PaymentId& id = selector.id;
-  GatewayRequest request{.words = {"CASBOOK.FINDPAYMENT", id.value.text()},
-                         .is_search = !selector.is_recent};
+  TextRequest request{.words = {"CASBOOK.FINDPAYMENT", id.value.text()},
+                      .is_search = !selector.is_recent};
   if (selector.is_recent) request.words.emplace_back("RECENT");
   if (selector.position) {
     if (auto single = refuse_if_sharded("--position"); !single) return single.error();
@@ -180,7 +180,7 @@ Result<api::FoundPayment> RemoteService::find_payment(const api::PaymentSelector
 Result<void> RemoteService::search_payments(const service::PaymentQuery& query,
                                             const service::PaymentSink& sink) {
   if (auto single = refuse_if_sharded("casbook payment search"); !single) return single;
-  GatewayRequest request{{"CASBOOK.SEARCH"}};
+  TextRequest request{{"CASBOOK.SEARCH"}};
   if (query.id) request.words.insert(request.words.end(), {"ID", query.id->value.text()});
   if (query.account)
     request.words.insert(request.words.end(), {"ACCOUNT", query.account->value.text()});
@@ -235,7 +235,7 @@ Result<std::vector<HistoryLine>> RemoteService::read_history(Account account, Po
   std::vector<HistoryLine> lines;
   for (bool has_more = count_max != 0; has_more;) {
     const size_t count = std::min<size_t>(count_max - lines.size(), kStatementLinesMax);
-    const GatewayRequest request{
+    const TextRequest request{
         .words = {"CASBOOK.HISTORY", id.value.text(), "COUNT", std::to_string(count), "DETAILS",
                   std::to_string(from.lsn())},
         .slot = slot_of(id),
@@ -264,11 +264,10 @@ Result<BookSnapshot> RemoteService::read_past_balances(
   BookSnapshot then;
   for (const std::string& list : join_lists(ids)) {
     const uint64_t moment = at.before_ms ? std::max<int64_t>(*at.before_ms, 1) : at.position.value;
-    const GatewayRequest request{
-        .words = {"CASBOOK.BALANCESAT", list, at.before_ms ? "TO" : "POSITION",
-                  std::to_string(moment)},
-        .slot = slot_of(accounts[0].info.id),
-        .is_search = true};
+    const TextRequest request{.words = {"CASBOOK.BALANCESAT", list,
+                                        at.before_ms ? "TO" : "POSITION", std::to_string(moment)},
+                              .slot = slot_of(accounts[0].info.id),
+                              .is_search = true};
     const auto position = read_reply(client_.call(request), [&](ReplyPart reply) {
       for (const ReplyPart& one : reply["balances"].items()) {
         const uint32_t scale = one.at(1).scale();

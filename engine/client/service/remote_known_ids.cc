@@ -146,9 +146,11 @@ class RemoteKnownIds final : public service::KnownIds {
 }  // namespace
 
 Result<bool> RemoteService::may_lack_ids() {
-  for (const auto& reply : ask_groups({{"CASBOOK.BOOK"}})) {
-    auto lacks = read_reply(reply, [](ReplyPart facts) { return facts["may_lack_ids"].flag(); });
-    if (!lacks || *lacks) return lacks;
+  for (size_t group = 0; group < client_.router().group_count(); ++group) {
+    const auto facts = read_answer<BookFacts>(client_.send(
+        {.bytes = service::encode_link_request(service::DescribeBook{}), .group = group}));
+    if (!facts) return facts.error();
+    if (facts->may_lack_ids) return true;
   }
   return false;
 }
@@ -190,7 +192,7 @@ Result<void> RemoteService::write_file_blocks(book::FileBlockKey first, std::str
   constexpr size_t kCommitsInRequest = 32;
   const size_t count = std::min(kCommitsInRequest * book::kFileBlocksInCommit,
                                 facts_.request_bytes_max / 2 / book::kFileBlockBytes);
-  std::vector<GatewayRequest> requests;
+  std::vector<TextRequest> requests;
   for (size_t done = 0; done * book::kFileBlockBytes < bytes.size(); done += count)
     requests.push_back({.words = {"CASBOOK.FILEWRITE", std::to_string(first.series),
                                   std::to_string(first.index + done),

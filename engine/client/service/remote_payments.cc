@@ -1,7 +1,7 @@
 // The calls of RemoteService that move money.
-#include "client/remote/remote_protocol.h"
 #include "client/service/final_attempts.h"
 #include "client/service/remote_service.h"
+#include "client/service/reply_reader.h"
 #include "service/requests/request_fields.h"
 #include "service/requests/resolver.h"
 
@@ -205,9 +205,9 @@ Result<bool> RemoteService::end_attempts(const PaymentId& id,
                                          const std::optional<AccountId>& payer) {
   if (!client_.failure()) return client_.failure().error();  // Each row would wait for it again.
   forget_missing_accounts();
-  GatewayRequest command = write_ending_command({id, payer});
-  command.words.insert(command.words.end(), {"LEVEL", level_word()});
-  return read_reply(client_.call(command), [](ReplyPart ended) { return ended["used"].flag(); });
+  GatewayRequest ending = write_ending_request({id, payer});
+  ending.level = service::ask_for(level_.named());
+  return read_answer<bool>(client_.send(ending));
 }
 
 // Each pipeline costs a round trip and a sync.
@@ -215,8 +215,8 @@ service::PipelineRules RemoteService::begin_pipelines() {
   return {.steps_max = 1024, .keeps_order = !is_sharded()};
 }
 
-GatewayRequest RemoteService::write_step(service::RequestStep step) const {
-  GatewayRequest command{.words = service::write_command(step), .is_change = true};
+TextRequest RemoteService::write_step(service::RequestStep step) const {
+  TextRequest command{.words = service::write_command(step), .is_change = true};
   command.words.insert(command.words.end(), {"LEVEL", level_word()});
   if (const AccountId* const payer = step.front().find_payer()) command.slot = slot_of(*payer);
   return command;
@@ -239,7 +239,7 @@ void RemoteService::submit_pipeline(std::span<const service::RequestStep> steps,
       return routed ? read_step(client_.call(write_step(step)), step) : routed.error();
     }));
   };
-  std::vector<GatewayRequest> requests;
+  std::vector<TextRequest> requests;
   for (const service::RequestStep step : steps) {
     const auto routed = add_routes(step);
     if (!routed && requests.empty()) return finish(step, routed.error());

@@ -83,13 +83,14 @@ Result<std::shared_ptr<RemoteService>> RemoteService::open(const std::string& ur
 }
 
 bool RemoteService::has_been_replaced() {
-  const auto book = read_reply(client_.call({{"CASBOOK.BOOK"}}),
-                               [](ReplyPart reply) { return reply["book"].number(); });
-  return book ? *book != client_.router().book() : client_.router().has_met_other_book();
+  const auto facts =
+      read_answer<BookFacts>(client_.send({service::encode_link_request(service::DescribeBook{})}));
+  return facts ? facts->book != client_.router().book() : client_.router().has_met_other_book();
 }
 
 Result<void> RemoteService::await_reads() {
-  const auto reply = client_.call({{"CASBOOK.BOOK", "LEVEL", level_word()}});
+  const auto reply = client_.send({.bytes = service::encode_link_request(service::DescribeBook{}),
+                                   .level = service::ask_for(level_.named())});
   return reply ? Result<void>() : reply.error();
 }
 
@@ -100,9 +101,9 @@ Result<void> RemoteService::refuse_if_sharded(const char* what) const {
                             "of each group");
 }
 
-std::vector<Result<RespValue>> RemoteService::ask_groups(const GatewayRequest& request) {
+std::vector<Result<RespValue>> RemoteService::ask_groups(const TextRequest& request) {
   CASBOOK_ASSERT(!request.slot && !request.is_change);
-  std::vector<GatewayRequest> requests(client_.router().group_count(), request);
+  std::vector<TextRequest> requests(client_.router().group_count(), request);
   for (size_t i = 0; i < requests.size(); ++i) requests[i].group = i;
   return client_.call_all(requests);
 }
@@ -153,7 +154,7 @@ service::AccountReading RemoteService::remember_account(const ReplyPart& reply) 
 }
 
 Result<service::AccountReading> RemoteService::read_account(const AccountId& id) {
-  const auto reply = client_.run(make_request(ReadAccount{id.value.text()}));
+  const auto reply = client_.call({{"CASBOOK.ACCOUNT", id.value.text()}, slot_of(id)});
   return note_failure(read_reply(reply, [&](ReplyPart account) {
     account.expect(account["id"].id<AccountId>() == id);
     return remember_account(account);
@@ -293,7 +294,9 @@ Result<HoldInfo> RemoteService::hold(const PaymentId& id) {
   };
   if (const auto payer = is_sharded() ? find_payer(id) : std::nullopt)
     return note_failure(read_reply(
-        client_.run(make_request(ReadHold{id.value.text(), payer->value.text()})), read));
+        client_.call({{"CASBOOK.HOLDINFO", id.value.text(), "ACCOUNT", payer->value.text()},
+                      slot_of(*payer)}),
+        read));
   return ask_owning_group({{"CASBOOK.HOLDINFO", id.value.text(), "HERE"}}, Code::hold_missing, read,
                           [this](const HoldInfo& hold) {
                             return Claim{slot_of(directory_.entry(hold.account).id), true,
@@ -307,7 +310,7 @@ Result<std::vector<HoldInfo>> RemoteService::holds(std::optional<Account> accoun
   std::vector<HoldInfo> holds;
   Position cursor;
   do {
-    GatewayRequest request{{"CASBOOK.ALLHOLDS"}};
+    TextRequest request{{"CASBOOK.ALLHOLDS"}};
     if (account) request.words = {"CASBOOK.HOLDS", directory_.entry(*account).id.value.text()};
     request.words.insert(request.words.end(),
                          {"CURSOR", std::to_string(cursor.value), "COUNT", kPageCount});
@@ -353,7 +356,8 @@ std::string RemoteService::level_word() const {
 // The reads that prepare a change do not wait for the disk, so each change names its level.
 RequestPtr RemoteService::make_request(AnyRequest asked) const {
   auto request = std::make_shared<Request>(std::move(asked), level_.timeout, 0);
-  request->command = std::make_unique<CommandExtras>(CommandExtras{.level = level_word()});
+  request->command =
+      std::make_unique<CommandExtras>(CommandExtras{.level = service::ask_for(level_.named())});
   return request;
 }
 
@@ -385,7 +389,6 @@ Result<void> RemoteService::change(const AnyRequest& request,
   const RequestPtr sent = make_request(request);
   // A user who may not read the account sends the change without a condition.
   if (read) {
-    sent->command->scale = read->info.scale;
     sent->unchanged_since = read->balance.position;
     sent->group = client_.router().identify_group(slot_of(read->info.id));
   }

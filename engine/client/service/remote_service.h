@@ -65,6 +65,7 @@ class RemoteService final : public service::LedgerService {
   GatewayClient& client() { return client_; }
   AccountDirectory& directory() { return directory_; }
   bool is_sharded() const override { return facts_.is_sharded; }
+
   std::string best_level() const { return level_name(facts_.best_level); }
   bool reads_all() const { return facts_.reads_all; }
   // Makes lookups fail while a group is down, because its IDs may show that a row was paid.
@@ -76,7 +77,7 @@ class RemoteService final : public service::LedgerService {
   // Splits items into as few lists, of an item on each line, as the gateway's limits allow.
   std::vector<std::string> join_lists(std::span<const std::string> items) const;
   // Sends a read to each group of a sharded deployment, or to the only one.
-  std::vector<Result<RespValue>> ask_groups(const GatewayRequest& request);
+  std::vector<Result<RespValue>> ask_groups(const TextRequest& request);
 
  private:
   class View;
@@ -102,7 +103,7 @@ class RemoteService final : public service::LedgerService {
   // the latest Claim that is a group's own, and waits for a group that is down only if there is
   // none.
   template <class Read, class ClaimOf>
-  auto ask_owning_group(GatewayRequest request, Code if_missing, Read read, ClaimOf claim_of) {
+  auto ask_owning_group(TextRequest request, Code if_missing, Read read, ClaimOf claim_of) {
     using Value = decltype(read_reply(Code{}, read));
     const auto is_own = [&](const Value& value) { return value && claim_of(*value).is_own; };
     const auto is_in_gap = [](const Value& value) { return api::Lookup(value).is_in_gap(); };
@@ -154,7 +155,7 @@ class RemoteService final : public service::LedgerService {
   RequestPtr make_request(AnyRequest asked) const;
   Result<Account> find_routing_account(const service::NamedRequest& request);
   Result<void> add_routes(service::RequestStep requests);
-  GatewayRequest write_step(service::RequestStep step) const;
+  TextRequest write_step(service::RequestStep step) const;
   Result<Receipt> read_step(const Result<RespValue>& reply, service::RequestStep step);
   Receipt read_receipt(const ReplyPart& reply);
   void read_balances(const ReplyPart& balances, const service::NamedRequest& request,

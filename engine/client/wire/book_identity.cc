@@ -7,19 +7,6 @@
 
 namespace casbook::client {
 
-BookFacts BookFacts::read(const ReplyPart& reply) {
-  const bool is_durable = reply["level"].text() == level_name(Level::durable);
-  reply.expect(is_durable || reply["level"].text() == level_name(Level::memory));
-  BookFacts facts{reply["book"].number(), is_durable ? Level::durable : Level::memory,
-                  reply["sharded"].flag(), reply["reads_all"].flag(),
-                  static_cast<size_t>(reply["max_request"].integer(1024, 1 << 30))};
-  const auto words = reply["ledgers"].items(2 * size_t{UINT16_MAX});
-  for (size_t i = 0; i + 1 < words.size(); i += 2)
-    facts.scales.emplace_back(words[i].text(kLedgerNameBytesMax),
-                              words[i + 1].integer(0, kScaleMax));
-  return facts;
-}
-
 bool BookIdentity::is_own(const Login& login) const {
   return !book_ || login.book == book_ || login.log.lineage.back() == book_;
 }

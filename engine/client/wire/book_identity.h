@@ -4,21 +4,10 @@
 #include <set>
 
 #include "client/wire/gateway_connection.h"
-#include "client/wire/reply_reader.h"
 
 namespace casbook::client {
 
-// The reply to CASBOOK.BOOK.
-struct BookFacts {
-  static BookFacts read(const ReplyPart& reply);
-
-  uint64_t book = 0;
-  Level best_level = Level::memory;
-  bool is_sharded = false;
-  bool reads_all = false;
-  size_t request_bytes_max = 0;
-  std::vector<std::pair<std::string, uint32_t>> scales{};  // by the name of the ledger
-};
+using service::BookFacts;
 
 // A restore begins another incarnation of the book. The client follows it if all gateways serve it,
 // or if the others have failed for ten seconds. In that case it must not be a copy that has run

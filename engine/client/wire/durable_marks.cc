@@ -11,7 +11,7 @@
 
 namespace casbook::client {
 
-LogOutline LogOutline::read(const api::Core& core) {
+LogOutline read_outline(const api::Core& core) {
   const commit::Store& store = core.store;
   // [gate] Acquire: the starts of all terms up to it.
   const uint64_t gate = store.control().gate.load_acquire();

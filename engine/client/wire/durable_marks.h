@@ -11,6 +11,7 @@
 
 #include <casbook/result.h>
 #include <casbook/types.h>
+#include "service/requests/link_requests.h"
 
 namespace casbook::api {
 struct Core;
@@ -18,19 +19,9 @@ struct Core;
 
 namespace casbook::client {
 
-// What one file of a book shows of its log.
-struct LogOutline {
-  static LogOutline read(const api::Core& core);
+using service::LogOutline;
 
-  std::vector<uint64_t> lineage;  // a number for each incarnation, oldest first
-  Position last;
-  Position durable;
-  std::vector<Position> term_starts;  // of the last kTermStarts terms
-  // Identifies the file if it has opened the term of `last`, and is otherwise 0.
-  uint64_t opener = 0;
-  bool is_replicated = false;
-  bool leads = false;  // It takes payments, and no earlier term has more than it does.
-};
+LogOutline read_outline(const api::Core& core);
 
 class DurableMarks {
  public:

@@ -6,8 +6,6 @@
 #include "base/clock.h"
 #include "base/duration.h"
 #include "base/error.h"
-#include "client/wire/protocol_number.h"
-#include "client/wire/reply_reader.h"
 #include "support/redis_url.h"
 #include "support/words.h"
 
@@ -24,30 +22,24 @@ constexpr size_t kSentRequestsMax = 4096;
 constexpr size_t kSentSearchesMax = 256;
 constexpr size_t kAbandonedBacklogMax = 16;
 
-LogOutline read_outline(const ReplyPart& identity) {
-  LogOutline file{.last = identity["position"].position(),
-                  .durable = identity["durable"].position(),
-                  .opener = identity["opener"].number(),
-                  .is_replicated = identity["cluster"].flag(),
-                  .leads = identity["leads"].flag()};
-  for (const ReplyPart& start : identity["terms"].items())
-    file.term_starts.push_back(start.position());
-  for (const ReplyPart& one : identity["lineage"].items()) file.lineage.push_back(one.number());
-  identity.expect(!file.lineage.empty());
-  return file;
-}
-
-// Whatever keeps a gateway from its book, another may do, or this one later. Only a refusal of the
-// protocol number is final. A gateway without a number takes it for an unknown option.
-Error explain_refused_identity(const Error& refusal) {
-  if (refusal.code != Code::bad_argument)
-    return base::error_of(Code::io_error, base::cause_of(refusal));
-  return {.code = Code::io_error,
-          .detail =
-              refusal.reason == base::Reason::other_protocol
-                  ? refusal.detail
-                  : std::string("the gateway is older than this program. ") + kProtocolUpgradeStep,
-          .reason = base::Reason::retry_useless};
+// A gateway refuses a whole connection as a Redis server does, so the first words are the facts.
+Error explain_dismissal(std::string_view line) {
+  const auto final_error = [](std::string detail) {
+    return Error{
+        .code = Code::io_error, .detail = std::move(detail), .reason = base::Reason::retry_useless};
+  };
+  if (constexpr std::string_view kWord = "NOPROTO "; line.starts_with(kWord))
+    return final_error(std::string(line.substr(kWord.size())));
+  if (line.starts_with("ERR unknown command"))
+    return final_error(
+        std::string("the server is not a casbook gateway of this release, or the gateway is older "
+                    "than this program. ") +
+        service::kProtocolUpgradeStep);
+  if (line.starts_with("WRONGPASS "))
+    return base::error_of(
+        Code::no_permission,
+        std::string(line) + " The password is taken from the URL, or else from REDISCLI_AUTH");
+  return base::error_of(Code::io_error, std::string(line));
 }
 
 }  // namespace
@@ -58,70 +50,90 @@ GatewayConnection::GatewayConnection(arena::OsFile socket, GatewayPtr gateway,
       url_(url),
       options_(std::move(options)),
       socket_(std::move(socket)) {
-  if (!url.user.empty() || !url.password.empty())
-    send_own({"AUTH", url.user.empty() ? "default" : url.user, url.password});
-  send_own({"CASBOOK.LEVEL", options_.level, "TIMEOUT", std::to_string(options_.timeout.count())});
-  std::vector<std::string> identity{"CASBOOK.IDENTITY", std::to_string(kProtocolNumber)};
-  if (options_.pins) identity.emplace_back("PIN");
-  send_own(std::move(identity));
-  send_own({"CASBOOK.BOOK", "LEVEL", options_.reads_ledgers ? "best" : "memory"});
+  awaits_password_check_ = !url.user.empty() || !url.password.empty();
+  if (awaits_password_check_)
+    encode_request({{"AUTH", url.user.empty() ? "default" : url.user, url.password}}, output_);
+  send_own(service::Identify{options_.pins});
+  send_own(service::DescribeBook{});
 }
 
-void GatewayConnection::send_own(std::vector<std::string> words) {
-  if (in_order_.empty()) silent_since_ns_ = base::monotonic_ns();
-  encode_request(words, output_);
-  in_order_.push_back({{std::move(words)}});
+void GatewayConnection::send_own(const service::LinkRequest& request) {
+  add({{.bytes = service::encode_link_request(request), .level = service::AskedLevel::memory}});
 }
 
 bool GatewayConnection::has_room(const GatewayRequest& request) const {
-  if (!request.is_tagged) return in_order_.size() < kSentRequestsMax;
-  return tagged_.size() - waiting_count_ <
+  if (!request.is_detached) return in_order_count_ < kSentRequestsMax;
+  return detached_.size() - waiting_count_ <
          (request.is_search ? kSentSearchesMax : kSentRequestsMax);
 }
 
-void GatewayConnection::send(GatewayCall&& exchange, const std::string& level) {
-  CASBOOK_ASSERT(login_.facts && exchange.done);
-  if (options_.level != level) send_own({"CASBOOK.LEVEL", options_.level = level});
-  const GatewayRequest& request = exchange.request;
-  std::vector<std::string> words = std::move(exchange.request.words);
-  const auto add = [&](const char* option, auto number) {
-    words.emplace_back(option);
-    words.push_back(std::to_string(number));
-  };
-  if (request.is_search) add("TIMEOUT", request.search_timeout.count());
-  if (request.is_stamped) add("STAMP", stamp_.value);
-  exchange.sent_ns = base::boot_clock_ns();
-  if (request.is_tagged) {
-    if (!is_busy() && request.wait.count() == 0) silent_since_ns_ = base::monotonic_ns();
-    if (request.wait.count() != 0) add("WAIT", request.wait.count());
-    waiting_count_ += request.wait.count() != 0;
-    words.insert(words.begin(), {"CASBOOK.ASYNC", std::to_string(++last_tag_)});
-    tagged_.emplace_hint(tagged_.end(), last_tag_, std::move(exchange));
-  } else {
-    if (in_order_.empty()) silent_since_ns_ = base::monotonic_ns();
-    in_order_.push_back(std::move(exchange));
+void GatewayConnection::send(GatewayCall&& call) {
+  CASBOOK_ASSERT(login_.facts && call.done && call.request.level);
+  add(std::move(call));
+}
+
+void GatewayConnection::add(GatewayCall&& call) {
+  GatewayRequest& request = call.request;
+  const auto* const facts =
+      login_.facts ? std::get_if<service::BookFacts>(&*login_.facts) : nullptr;
+  const size_t batch_bytes_max = facts ? facts->request_bytes_max : SIZE_MAX;
+  const uint64_t first_tag = next_tag_;
+  service::RequestHead head{
+      .level = *request.level,
+      .timeout = request.is_search ? request.search_timeout : options_.timeout,
+      .stamp = request.is_stamped ? stamp_ : Position{},
+      .unchanged_since = request.unchanged_since,
+      .is_detached = request.is_detached};
+  const std::string bytes = std::move(request.bytes);
+  for (size_t i = 0, start = 0; i < request.count(); ++i) {
+    const size_t end = request.ends.empty() ? bytes.size() : request.ends[i];
+    if (batch_.size() + end - start + service::kBatchOverheadBytesMax > batch_bytes_max)
+      close_batch();
+    head.tag = next_tag_++;
+    service::append_frame(batch_, head, std::string_view(bytes).substr(start, end - start));
+    start = end;
   }
+  call.sent_ns = base::boot_clock_ns();
+  const bool begins_silence =
+      request.is_detached ? !is_busy() && !request.waits : in_order_.empty();
+  if (begins_silence) silent_since_ns_ = base::monotonic_ns();
+  if (request.is_detached) {
+    waiting_count_ += request.waits;
+    detached_.emplace_hint(detached_.end(), first_tag, Exchange{std::move(call), first_tag});
+  } else {
+    in_order_count_ += request.count();
+    in_order_.push_back({std::move(call), first_tag});
+  }
+}
+
+void GatewayConnection::close_batch() {
+  if (batch_.empty()) return;
+  std::array words{std::string(service::kBatchCommand), std::to_string(service::kProtocolNumber),
+                   std::move(batch_)};
   encode_request(words, output_);
+  batch_ = std::move(words[2]);  // keeps its memory
+  batch_.clear();
 }
 
 void GatewayConnection::cancel_abandoned_waits() {
-  for (auto& [tag, exchange] : tagged_) {
-    if (exchange.request.wait.count() == 0 || !exchange.is_abandoned()) continue;
-    send_own({"CASBOOK.ASYNC", std::to_string(tag), "CANCEL"});
+  for (auto& [tag, exchange] : detached_) {
+    if (!exchange.request.waits || !exchange.is_abandoned()) continue;
+    send_own(service::CancelWait{tag});
     exchange.has_ended = nullptr;
   }
 }
 
-std::vector<GatewayCall> GatewayConnection::take_unanswered() {
-  std::vector<GatewayCall> all;
-  for (GatewayCall& exchange : std::exchange(in_order_, {}))
+GatewayConnection::Replies GatewayConnection::take_unanswered() {
+  Replies all;
+  for (Exchange& exchange : std::exchange(in_order_, {}))
     if (exchange.done) all.push_back(std::move(exchange));
-  for (auto& [tag, exchange] : std::exchange(tagged_, {})) all.push_back(std::move(exchange));
+  for (auto& [tag, exchange] : std::exchange(detached_, {})) all.push_back(std::move(exchange));
   return all;
 }
 
 pollfd GatewayConnection::awaited_events() const {
-  return {socket_.fd(), static_cast<short>(output_.empty() ? POLLIN : POLLIN | POLLOUT), 0};
+  return {socket_.fd(),
+          static_cast<short>(output_.empty() && batch_.empty() ? POLLIN : POLLIN | POLLOUT), 0};
 }
 
 Error GatewayConnection::explain_end(Error cause) const {
@@ -136,26 +148,30 @@ Error GatewayConnection::judge_tls_failure(const Error& failure) const {
   return options_.has_reached_book ? base::error_of(Code::io_error, failure.detail) : failure;
 }
 
-Result<void> GatewayConnection::take_own_reply(const std::string& command, RespValue& reply) {
-  if (command == "CASBOOK.BOOK") {
-    login_.facts = std::move(reply);
+// The first two are those of the login.
+Result<void> GatewayConnection::take_own_outcome(const Outcome& outcome) {
+  if (login_.facts) return {};
+  const auto* const failure = std::get_if<service::Failure>(&outcome);
+  if (login_.book) {
+    if (failure) {
+      login_.facts = *failure;
+      return {};
+    }
+    const auto facts = read_answer<service::BookFacts>(std::get<std::string>(outcome));
+    if (!facts || facts->request_bytes_max <= service::kBatchOverheadBytesMax)
+      return malformed_reply();
+    login_.facts = *facts;
     return {};
   }
-  if (reply.type == RespValue::Type::error) {
-    const Error error =
-        parse_gateway_error(command == "AUTH" ? describe_auth_error(reply.text) : reply.text).error;
-    return command == "CASBOOK.IDENTITY" ? explain_refused_identity(error) : error;
-  }
-  if (command != "CASBOOK.IDENTITY") return {};
-  const auto book = read_reply(reply, [this](ReplyPart identity) {
-    stamp_ = std::max(identity["position"].position(), Position{1});
-    login_.served_since_ns =
-        base::boot_clock_ns() - identity["served_ms"].integer(0, int64_t{1} << 42) * base::kNsPerMs;
-    login_.log = read_outline(identity);
-    return identity["book"].number();
-  });
-  if (!book) return book.error();
-  login_.book = *book;
+  // Whatever keeps a gateway from its book, another may do, or this one later.
+  if (failure && failure->error.code == Code::no_permission) return failure->error;
+  if (failure) return base::error_of(Code::io_error, base::cause_of(failure->error));
+  auto identity = read_answer<service::BookIdentification>(std::get<std::string>(outcome));
+  if (!identity || identity->log.lineage.empty()) return malformed_reply();
+  stamp_ = std::max(identity->log.last, Position{1});
+  const int64_t served_ms = std::clamp<int64_t>(identity->served_ms, 0, int64_t{1} << 42);
+  login_ = {identity->book, base::boot_clock_ns() - served_ms * base::kNsPerMs,
+            std::move(identity->log)};
   return {};
 }
 
@@ -168,44 +184,67 @@ Result<void> GatewayConnection::check_marks() {
   return {};
 }
 
-// In a sharded deployment, a replayed receipt or a token may have the position of another group.
-void GatewayConnection::note_durable(const GatewayRequest& request, const RespValue& reply) const {
-  if (!options_.marks || login_.log.durable.value == 0 || !request.is_stamped) return;
-  const bool is_sharded = login_.book != login_.log.lineage.back();
-  bool is_sound = true;
-  const ReplyPart whole(reply, is_sound);
-  Position position;
-  if (request.lane == Lane::leases) {
-    if (!is_sharded) position = {parse_integer<uint64_t>(reply.text).value_or(0)};
-  } else if (options_.are_payments_durable) {
-    const ReplyPart receipt = whole.at(0).is_list() ? whole.at(0) : whole;
-    if (!is_sharded || !receipt["replayed"].flag()) position = receipt["position"].position();
-  }
-  if (position.term() != 0) options_.marks->note(login_.log, position);
+// In a sharded deployment, a token may have the position of another group.
+void GatewayConnection::note_position(const GatewayRequest& request, Position position) {
+  if (position.term() == 0 || !request.is_change) return;
+  if (request.lane == Lane::leases && login_.book != login_.log.lineage.back()) return;
+  stamp_ = std::max(stamp_, position);
+  const bool is_durable =
+      request.level != service::AskedLevel::memory && login_.log.durable.value != 0;
+  if (options_.marks && request.is_stamped && is_durable) durable_ = std::max(durable_, position);
 }
 
-Result<void> GatewayConnection::take_reply(RespValue& reply, Replies& replies) {
-  has_replied_ = true;
-  const bool is_tagged = reply.items.size() == 3 && reply.items[0].text == "async";
-  if (is_tagged ? !tagged_.contains(reply.items[1].integer) : in_order_.empty())
-    return base::error_of(Code::io_error, "there are more replies than requests");
-  if (is_tagged) {
-    const auto open = tagged_.extract(reply.items[1].integer);
-    waiting_count_ -= open.mapped().request.wait.count() != 0;
-    replies.emplace_back(std::move(open.mapped()), std::move(reply.items[2]));
+Result<void> GatewayConnection::take_outcome(uint64_t tag, std::string_view bytes,
+                                             Replies& replies) {
+  const bool is_next =
+      !in_order_.empty() && in_order_.front().first_tag + in_order_.front().outcomes.size() == tag;
+  const auto detached = is_next ? detached_.end() : detached_.find(tag);
+  if (!is_next && detached == detached_.end())
+    return base::error_of(Code::io_error, "a reply is not to an open request");
+  Exchange& exchange = is_next ? in_order_.front() : detached->second;
+  if (exchange.outcomes.empty()) exchange.outcomes.reserve(exchange.request.count());
+  service::flat::Reader reader(bytes);
+  bool is_answer = false;
+  Position position;
+  if (!bytes.empty() && bytes[0] > 1) {
+    exchange.outcomes.emplace_back(std::string(bytes));  // of a TextCommand
+  } else if (reader.read(is_answer) && is_answer && reader.read(position)) {
+    note_position(exchange.request, position);
+    exchange.outcomes.emplace_back(std::in_place_type<std::string>, reader.rest());
+  } else if (service::Failure failure; !is_answer && reader.read_last(failure)) {
+    exchange.outcomes.emplace_back(std::move(failure));
   } else {
-    GatewayCall exchange = std::move(in_order_.front());
-    in_order_.pop_front();
-    if (!exchange.done) return take_own_reply(exchange.request.words[0], reply);
-    replies.emplace_back(std::move(exchange), std::move(reply));
+    return malformed_reply();
   }
-  if (!replies.back().first.request.is_change) return {};
-  note_durable(replies.back().first.request, replies.back().second);
-  // A replayed receipt may have the position of another group.
-  bool is_sound = true;
-  const ReplyPart receipt(replies.back().second, is_sound);
-  if (!receipt["replayed"].flag()) stamp_ = std::max(stamp_, receipt["position"].position());
+  if (exchange.outcomes.size() < exchange.request.count()) return {};
+  Exchange done = std::move(exchange);
+  if (is_next) {
+    in_order_count_ -= done.request.count();
+    in_order_.pop_front();
+  } else {
+    waiting_count_ -= done.request.waits;
+    detached_.erase(detached);
+  }
+  if (!done.done) return take_own_outcome(done.outcomes[0]);
+  replies.push_back(std::move(done));
   return {};
+}
+
+Result<void> GatewayConnection::take_reply(const RespValue& reply, Replies& replies) {
+  has_replied_ = true;
+  const bool is_password_check = std::exchange(awaits_password_check_, false);
+  if (reply.type == RespValue::Type::error)
+    return explain_dismissal(is_password_check ? describe_auth_error(reply.text) : reply.text);
+  if (is_password_check) return {};
+  if (reply.type != RespValue::Type::text) return malformed_reply();
+  Result<void> taken;
+  for (service::flat::Reader reader(reply.text); taken && !reader.rest().empty();) {
+    uint64_t tag = 0;
+    std::string_view outcome;
+    taken = reader.read(tag, outcome) ? take_outcome(tag, outcome, replies) : malformed_reply();
+  }
+  if (durable_ != Position{}) options_.marks->note(login_.log, std::exchange(durable_, {}));
+  return taken;
 }
 
 Result<void> GatewayConnection::receive(Replies& replies) {
@@ -225,19 +264,29 @@ Result<void> GatewayConnection::receive(Replies& replies) {
   silent_since_ns_ = base::monotonic_ns();
   std::vector<RespValue> values;
   const auto parsed = parser_.feed({bytes, static_cast<size_t>(count)}, values);
-  for (RespValue& value : values)
+  for (const RespValue& value : values)
     if (auto taken = take_reply(value, replies); !taken) return taken;
   return parsed ? parsed : explain_end(parsed.error());
+}
+
+bool GatewayConnection::has_abandoned_backlog() const {
+  size_t count = 0;
+  for (auto next = in_order_.begin(); next != in_order_.end() && next->is_abandoned(); ++next) {
+    count += next->request.count() - next->outcomes.size();
+    if (count > kAbandonedBacklogMax) return true;
+  }
+  return false;
 }
 
 Result<int64_t> GatewayConnection::flush() {
   const int64_t now_ns = base::monotonic_ns();
   // A waiter would miss its turn, and its first attempt may still be open.
   const bool awaits_lease =
-      !tagged_.empty() && tagged_.begin()->second.request.lane == Lane::leases;
+      !detached_.empty() && detached_.begin()->second.request.lane == Lane::leases;
   const int64_t ping_ns =
       silent_since_ns_ + (is_busy() || awaits_lease ? kBusyKeepAliveNs : kIdleKeepAliveNs);
-  if (in_order_.empty() && now_ns >= ping_ns) send_own({"PING"});
+  if (in_order_.empty() && now_ns >= ping_ns) send_own(service::CancelWait{});
+  close_batch();
   if (is_connected_ && !output_.empty()) {
     const ssize_t sent = ::send(socket_.fd(), output_.data(), output_.size(), MSG_NOSIGNAL);
     // After a failure, the replies that have arrived are still read, and then the end.
@@ -247,9 +296,7 @@ Result<int64_t> GatewayConnection::flush() {
   if (in_order_.empty()) return ping_ns;
   // Under a low rate, the requests that are sent again would time out behind those of before.
   const GatewayCall& first = in_order_.front();
-  if (in_order_.size() > kAbandonedBacklogMax && first.is_abandoned() &&
-      in_order_[kAbandonedBacklogMax].is_abandoned() &&
-      base::boot_clock_ns() > first.sent_ns + kBusyKeepAliveNs)
+  if (base::boot_clock_ns() > first.sent_ns + kBusyKeepAliveNs && has_abandoned_backlog())
     return base::error_of(Code::io_error, "it is still busy with requests that have ended");
   std::chrono::milliseconds limit = options_.timeout;
   if (is_connected_ && !login_.facts) limit = std::max(limit, kLoginTimeoutMin);

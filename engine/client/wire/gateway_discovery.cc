@@ -22,6 +22,10 @@ constexpr int64_t kRefreshPauseNsMin = 100 * kNsPerMs;
 // An idle client has to learn of new groups before all those that it knows are removed.
 constexpr int64_t kRefreshPeriodNs = 30'000 * kNsPerMs;
 
+GatewayRequest ask_at_once(const service::LinkRequest& request) {
+  return {.bytes = service::encode_link_request(request), .level = service::AskedLevel::memory};
+}
+
 bool is_refusal(const GatewayPtr& gateway) {
   const Error& problem = gateway->problem;
   return problem.code != Code::io_error || problem.reason == base::Reason::retry_useless;
@@ -39,11 +43,11 @@ Result<void> GatewayRouter::open() {
     if (reads_groups && url_.addresses[0].is_socket())
       return base::bad_argument("BOOK: a sharded deployment needs a redis:// or rediss:// URL");
     const auto reply = std::make_shared<std::optional<GatewayReply>>();
-    send({reads_groups ? GatewayRequest{{"CLUSTER", "SHARDS"}} : GatewayRequest{},
+    send({reads_groups ? ask_at_once(service::ListGroups{}) : GatewayRequest{},
           [reply](GatewayReply& got) { *reply = std::move(got); }});
     while (!*reply && base::monotonic_ns() < limit_ns) advance(limit_ns);
     if (!*reply) return problem;
-    const Result<RespValue>& value = (*reply)->value;
+    const Result<std::string>& value = (*reply)->value;
     if (value && reads_groups) return load_groups(value);
     if (value) continue;
     problem = value.error();
@@ -108,11 +112,9 @@ void GatewayRouter::dial(const GroupPtr& group, Lane lane) {
   if (!socket) (*best)->book.reset();
   if (!socket) return (*best)->note_failure(socket.error());
   const bool follows = options_.follows_book;
-  Connection& connection =
-      connections_.emplace_back(std::move(*socket), *best, url_,
-                                LoginOptions{timeout, level_of(lane), follows, follows && !facts_,
-                                             follows ? &identity_.marks() : nullptr,
-                                             options_.level == Level::durable, book().has_value()});
+  Connection& connection = connections_.emplace_back(
+      std::move(*socket), *best, url_,
+      LoginOptions{timeout, follows, follows ? &identity_.marks() : nullptr, book().has_value()});
   connection.group = group;
   connection.lane = lane;
   queue.next_dial_ns = now_ns + delay_ns;
@@ -155,8 +157,8 @@ Error GatewayRouter::refuse_other_book(const Connection& connection) {
             .reason = base::Reason::retry_useless};
   connection.gateway()->note_failure(error);
   connection.gateway()->book = login.book;
-  const bool is_working =
-      login.facts->type != RespValue::Type::error || is_redirect(login.facts->text);
+  const auto* const failure = std::get_if<service::Failure>(&*login.facts);
+  const bool is_working = !failure || failure->redirect;
   if (is_working && groups_[0] == seeds_ && !find_ready(*seeds_, {}) &&
       identity_.is_replaced_by(login, addresses_.list(seeds_->names), outage_ns_)) {
     identity_.adopt(*login.book, login.log.lineage);
@@ -171,15 +173,13 @@ Error GatewayRouter::refuse_other_book(const Connection& connection) {
 Result<void> GatewayRouter::finish_login(Connection& connection) {
   const Login& login = connection.login();
   if (!identity_.is_own(login)) return refuse_other_book(connection);
-  if (const std::string& line = login.facts->text; login.facts->type == RespValue::Type::error)
-    return is_redirect(line)
-               ? follow_redirect(connection, {}, line)
-               : base::error_of(Code::io_error, base::cause_of(parse_gateway_error(line).error));
-  const auto facts = read_reply(*login.facts, BookFacts::read);
-  if (!facts) return facts.error();
+  if (const auto* const failure = std::get_if<service::Failure>(&*login.facts))
+    return failure->redirect ? follow_redirect(connection, {}, *failure->redirect)
+                             : base::error_of(Code::io_error, base::cause_of(failure->error));
+  const BookFacts* const facts = &std::get<BookFacts>(*login.facts);
   if (auto kept = connection.check_marks(); !kept) return kept;
   if (facts_ && facts->is_sharded && groups_[0] == seeds_) next_refresh_ns_ = 0;
-  // The commands that wait here were written without their payers.
+  // The requests that wait here were not checked for their payers.
   if (options_.follows_book && facts_ && facts->is_sharded &&
       !std::exchange(facts_->is_sharded, true))
     for (Queue& written : connection.group->queues)
@@ -201,15 +201,11 @@ Result<void> GatewayRouter::finish_login(Connection& connection) {
   return {};
 }
 
-// Reads "MOVED slot host:port", where an IPv6 address has no brackets. ASK counts as MOVED, because
-// after ASKING the gateway would hold up the whole connection until the slot has arrived.
 Error GatewayRouter::follow_redirect(Connection& connection, std::optional<uint32_t> slot,
-                                     std::string_view line) {
-  const std::string_view text = line.substr(line.rfind(' ') + 1);
-  const size_t colon = text.rfind(':');
-  const GatewayAddress target{std::string(text.substr(0, colon)),
-                              parse_integer<uint16_t>(text.substr(colon + 1)).value_or(0)};
-  if (colon == text.npos || colon == 0 || target.port == 0) return malformed_reply();
+                                     const service::Redirect& redirect) {
+  const GatewayAddress target{redirect.gateway.host, redirect.gateway.port};
+  if (redirect.slot) slot = redirect.slot;
+  if (target.host.empty() || target.port == 0 || slot >= kSlotCount) return malformed_reply();
   Error error = base::error_of(Code::io_error, "the gateway redirects to " + target.text());
   // The password must not cross a network without TLS unless the URL has asked for that.
   if (connection.gateway()->name.is_socket())
@@ -240,15 +236,15 @@ void GatewayRouter::refresh(const GroupPtr& group) {
   const auto take_facts = [this, &queue, asked = std::weak_ptr(group)](GatewayReply& reply) {
     if (asked.expired()) return;
     asked.lock()->next_refresh_ns = base::monotonic_ns() + kRefreshPauseNsMin;
-    const auto facts = read_reply(reply.value, BookFacts::read);
+    const auto facts = read_answer<BookFacts>(reply.value);
     if (!facts || !facts->is_sharded || !facts_ || url_.addresses[0].is_socket()) return;
     if (options_.follows_book) identity_.adopt(facts->book);
     facts_->is_sharded = true;
-    queue.unsent.push_front({{{"CLUSTER", "SHARDS"}},
+    queue.unsent.push_front({ask_at_once(service::ListGroups{}),
                              [this](GatewayReply& groups) { (void)load_groups(groups.value); }});
     due_ns_ = 0;
   };
-  queue.unsent.push_front({{{"CASBOOK.BOOK", "LEVEL", "memory"}}, take_facts});
+  queue.unsent.push_front({ask_at_once(service::DescribeBook{}), take_facts});
   due_ns_ = 0;
 }
 
@@ -263,29 +259,24 @@ void GatewayRouter::refresh_elsewhere() {
   refresh(seeds_);
 }
 
-Result<void> GatewayRouter::load_groups(const Result<RespValue>& reply) {
+Result<void> GatewayRouter::load_groups(const Result<std::string>& reply) {
+  const auto groups = read_answer<service::ListGroups::Answer>(reply);
+  if (!groups) return groups.error();
+  if (groups->empty() || groups->size() > kGroupsMax) return malformed_reply();
   std::vector<uint8_t> owners(kSlotCount);
-  const auto shards = read_reply(reply, [&](ReplyPart all) {
-    std::vector<std::vector<GatewayAddress>> names;
-    for (const ReplyPart& shard : all.items(kGroupsMax)) {
-      const auto bounds = shard["slots"].items(2 * size_t{kSlotCount});
-      for (size_t i = 0; i + 1 < bounds.size(); i += 2) {
-        const int64_t first = bounds[i].integer(0, kSlotCount - 1);
-        const int64_t last = bounds[i + 1].integer(first, kSlotCount - 1);
-        std::fill(owners.begin() + first, owners.begin() + last + 1, names.size());
-      }
-      names.emplace_back();
-      for (const ReplyPart& node : shard["nodes"].items(kGroupNamesMax)) {
-        const int64_t port = node[node.has("port") ? "port" : "tls-port"].integer(1, UINT16_MAX);
-        names.back().push_back({node["endpoint"].text(), static_cast<uint16_t>(port)});
-      }
-      shard.expect(!names.back().empty());
+  std::vector<std::vector<GatewayAddress>> names;
+  for (const auto& [gateways, slots] : *groups) {
+    for (const auto& [first, last] : slots) {
+      if (first > last || last >= kSlotCount) return malformed_reply();
+      std::fill(owners.begin() + first, owners.begin() + last + 1, names.size());
     }
-    all.expect(!names.empty());
-    return names;
-  });
-  if (!shards) return shards.error();
-  replace_groups(*shards, std::move(owners));
+    names.emplace_back();
+    for (const auto& [host, port] : gateways) names.back().push_back({host, port});
+    const bool has_socket = std::ranges::any_of(names.back(), &GatewayAddress::is_socket);
+    if (has_socket || gateways.empty() || gateways.size() > kGroupNamesMax)
+      return malformed_reply();
+  }
+  replace_groups(names, std::move(owners));
   return {};
 }
 

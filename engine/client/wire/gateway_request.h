@@ -1,11 +1,11 @@
-// One command for a gateway, and how its attempt ends.
+// One request for a gateway, or a run of them, and how its attempt ends.
 #pragma once
 
 #include <functional>
 
 #include "base/atomic.h"
 #include "client/wire/address_table.h"
-#include "client/wire/resp.h"
+#include "service/requests/link_requests.h"
 
 namespace casbook::client {
 
@@ -15,7 +15,9 @@ constexpr int64_t kNever = INT64_MAX;
 enum class Lane : uint8_t { payments, reads, leases };
 
 struct GatewayRequest {
-  std::vector<std::string> words;  // Without words, it only waits for a connection.
+  // The family and its variant (service/requests/batch.h). Without bytes, it only waits for a
+  // connection.
+  std::string bytes;
   // In a sharded deployment, one of these says where it goes.
   std::optional<uint32_t> slot{};
   size_t group = 0;
@@ -23,10 +25,16 @@ struct GatewayRequest {
   bool is_search = false;
   bool is_optional = false;  // See GatewayClient.
   Lane lane = Lane::payments;
+  std::optional<service::AskedLevel> level{};  // if it differs from that of the lane
   std::chrono::milliseconds search_timeout = std::chrono::minutes(2);
   bool is_stamped = false;
-  bool is_tagged = false;  // Its reply may come out of order.
-  std::chrono::milliseconds wait{};
+  std::optional<Position> unchanged_since{};
+  bool is_detached = false;  // Its answer may come out of order.
+  bool waits = false;        // for a lease or a payment. Precondition: it is detached.
+  // Where each request of a run ends in `bytes`. All have the options above, and none is detached.
+  std::vector<uint32_t> ends{};
+
+  size_t count() const { return std::max<size_t>(ends.size(), 1); }
 };
 
 enum class Verdict : uint8_t {
@@ -36,21 +44,34 @@ enum class Verdict : uint8_t {
 };
 
 struct GatewayReply {
-  Result<RespValue> value;
+  Result<std::string> value;  // the flat answer
   Verdict verdict = Verdict::repeat;
   bool is_in_doubt = false;  // Despite its error, the attempt may have taken effect, or may yet.
   int64_t sent_ns = 0;       // by the boot clock
-  GatewayPtr gateway{};
+  GatewayPtr gateway{};      // It is only set for an error or a single request.
 };
 
 struct GatewayCall {
   GatewayRequest request;
-  std::function<void(GatewayReply&)> done{};
-  // Once this is set, the request is not sent, and its wait is cancelled. `done` keeps it alive.
-  const base::PrivateAtomic<bool>* has_ended = nullptr;
+  std::function<void(GatewayReply&)> done{};  // is called for each request of a run, in order
+  // Once this is true, the request is not sent, and its wait is cancelled.
+  std::function<bool(bool is_sent)> has_ended{};
   int64_t sent_ns = 0;
 
-  bool is_abandoned() const { return has_ended && has_ended->load_acquire(); }  // [request-ended]
+  bool is_abandoned() const { return has_ended && has_ended(sent_ns != 0); }
 };
+
+inline Error malformed_reply() {
+  return base::error_of(Code::io_error, "the gateway's reply is malformed");
+}
+
+// Errors: that of the reply; malformed_reply().
+template <class Answer>
+Result<Answer> read_answer(const Result<std::string>& reply) {
+  if (!reply) return reply.error();
+  Answer answer{};
+  if (!service::flat::Reader(*reply).read_last(answer)) return malformed_reply();
+  return answer;
+}
 
 }  // namespace casbook::client

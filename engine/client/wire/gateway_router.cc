@@ -35,8 +35,29 @@ void GatewayRouter::send(GatewayCall exchange) {
   due_ns_ = 0;
 }
 
-std::string GatewayRouter::level_of(Lane lane) const {
-  return lane == Lane::leases || !options_.level ? "best" : level_name(*options_.level);
+void GatewayRouter::end(GatewayCall& call, const GatewayReply& reply) {
+  ended_.emplace_back(std::move(call.done), std::vector(call.request.count(), reply));
+}
+
+// `cause` has closed the connection, and is the error of the requests that have no outcome.
+void GatewayRouter::end(Connection& connection, GatewayConnection::Exchange& exchange,
+                        const Error* cause) {
+  const GatewayRequest& request = exchange.request;
+  std::vector<GatewayReply> replies;
+  replies.reserve(request.count());
+  for (Outcome& outcome : exchange.outcomes) {
+    auto* const answer = std::get_if<std::string>(&outcome);
+    GatewayReply& reply = replies.emplace_back(answer ? std::move(*answer) : std::string(),
+                                               Verdict::answered, false, exchange.sent_ns);
+    if (!answer || request.ends.empty()) reply.gateway = connection.gateway();
+    if (!answer)
+      judge_failure(connection, request, std::get<service::Failure>(outcome), reply);
+    else if (request.is_change)
+      identity_.note_working(exchange.sent_ns);
+  }
+  if (cause)
+    replies.resize(request.count(), {*cause, Verdict::repeat, request.is_change, exchange.sent_ns});
+  ended_.emplace_back(std::move(exchange.done), std::move(replies));
 }
 
 GatewayRouter::Connection* GatewayRouter::find_ready(const Group& group, std::optional<Lane> lane) {
@@ -53,16 +74,17 @@ void GatewayRouter::send_queued(const GroupPtr& group, Lane lane) {
   if (!connection && base::monotonic_ns() < queue.borrows_until_ns)
     connection = find_ready(*group, {});
   if (!connection) return dial(group, lane);
-  const std::string level = level_of(lane);
+  const auto level = service::ask_for(lane == Lane::leases ? std::nullopt : options_.level);
   for (; !queue.unsent.empty(); queue.unsent.pop_front()) {
     GatewayCall& next = queue.unsent.front();
     if (!connection->has_room(next.request)) break;
+    if (!next.request.level) next.request.level = level;
     if (next.is_abandoned())
-      ended_.emplace_back(std::move(next.done), GatewayReply{Code::wait_cancelled});
-    else if (next.request.words.empty())
-      ended_.emplace_back(std::move(next.done), GatewayReply{RespValue{}, Verdict::answered});
+      end(next, {Code::wait_cancelled});
+    else if (next.request.bytes.empty())
+      end(next, {std::string(), Verdict::answered});
     else
-      connection->send(std::move(next), level);
+      connection->send(std::move(next));
   }
 }
 
@@ -85,9 +107,9 @@ void GatewayRouter::advance(int64_t until_ns, int wake) {
   }
   for (Connection& connection : connections_) flush(connection);
   while (!ended_.empty()) {
-    auto [done, reply] = std::move(ended_.front());
+    auto [done, replies] = std::move(ended_.front());
     ended_.pop_front();
-    done(reply);
+    std::ranges::for_each(replies, std::cref(done));
   }
   connections_.remove_if([](const Connection& one) { return one.state == State::closed; });
 }
@@ -107,31 +129,24 @@ void GatewayRouter::receive(Connection& connection) {
   GatewayConnection::Replies replies;
   Result<void> received = connection.receive(replies);
   has_reached_gateway_ |= static_cast<bool>(received);
-  for (auto& [exchange, value] : replies) {
-    GatewayReply reply{std::move(value), Verdict::answered, false, exchange.sent_ns,
-                       connection.gateway()};
-    if (reply.value->type == RespValue::Type::error)
-      judge_error(connection, exchange.request, reply);
-    else if (exchange.request.is_change)
-      identity_.note_working(exchange.sent_ns);
-    ended_.emplace_back(std::move(exchange.done), std::move(reply));
-  }
+  for (auto& exchange : replies) end(connection, exchange, nullptr);
   if (received && connection.state == State::dialing && connection.login().facts)
     received = finish_login(connection);
   if (!received && connection.state != State::closed) lose(connection, received.error());
 }
 
-void GatewayRouter::judge_error(Connection& connection, const GatewayRequest& request,
-                                GatewayReply& reply) {
+void GatewayRouter::judge_failure(Connection& connection, const GatewayRequest& request,
+                                  const service::Failure& failure, GatewayReply& reply) {
   using enum Code;
-  if (is_redirect(reply.value->text)) {
-    reply.value = follow_redirect(connection, request.slot, reply.value->text);
+  const auto& [error, is_transient, redirect] = failure;
+  if (redirect) {
+    reply.value = follow_redirect(connection, request.slot, *redirect);
     reply.verdict = reply.value.error().code == io_error ? Verdict::repeat : Verdict::failed;
     return;
   }
-  const auto [error, is_transient] = parse_gateway_error(reply.value->text);
   reply.value = error;
-  const bool may_be_slow = request.is_search || (request.is_tagged && request.lane != Lane::leases);
+  const bool may_be_slow =
+      request.is_search || (request.is_detached && request.lane != Lane::leases);
   // For such a read, `undone` is about the position that it names, and stays so.
   if (error.code == undone && may_be_slow && !request.is_change) return;
   if (is_transient) reply.verdict = Verdict::repeat;
@@ -160,8 +175,7 @@ void GatewayRouter::cancel_abandoned_waits() {
 }
 
 void GatewayRouter::fail_queued(Queue& queue, const Error& error, Verdict verdict) {
-  for (GatewayCall& exchange : std::exchange(queue.unsent, {}))
-    ended_.emplace_back(std::move(exchange.done), GatewayReply{error, verdict});
+  for (GatewayCall& call : std::exchange(queue.unsent, {})) end(call, {error, verdict});
   queue.dialing_since_ns = 0;
   due_ns_ = 0;
 }
@@ -169,11 +183,8 @@ void GatewayRouter::fail_queued(Queue& queue, const Error& error, Verdict verdic
 void GatewayRouter::close(Connection& connection, const Error& cause) {
   const Error error = base::error_of(
       Code::io_error, connection.gateway()->name.text() + ": " + base::cause_of(cause));
-  for (GatewayCall& exchange : connection.take_unanswered())
-    ended_.emplace_back(
-        std::move(exchange.done),
-        GatewayReply{error, Verdict::repeat, exchange.request.is_change, exchange.sent_ns});
   connection.state = State::closed;
+  for (auto& exchange : connection.take_unanswered()) end(connection, exchange, &error);
   due_ns_ = 0;
 }
 

@@ -41,7 +41,7 @@ class GatewayRouter {
   KnownBook describe_book() const;
   // Returns whether the description still holds, except for the time at which the book has worked.
   bool is_described_by(const KnownBook& known) const;
-  // Only advance() calls `done`.
+  // Only advance() calls `done`. Precondition: each request fits into the gateway's max_request.
   void send(GatewayCall exchange);
   // Sends and receives. It first waits for work, until `until_ns` or until `wake` is readable.
   void advance(int64_t until_ns, int wake = -1);
@@ -92,12 +92,14 @@ class GatewayRouter {
   using State = Connection::State;
 
   // gateway_router.cc: requests and their replies.
-  std::string level_of(Lane lane) const;
+  void end(GatewayCall& call, const GatewayReply& reply);
+  void end(Connection& connection, GatewayConnection::Exchange& exchange, const Error* cause);
   Connection* find_ready(const Group& group, std::optional<Lane> lane);
   void send_queued(const GroupPtr& group, Lane lane);
   void receive(Connection& connection);
   void flush(Connection& connection);
-  void judge_error(Connection& connection, const GatewayRequest& request, GatewayReply& reply);
+  void judge_failure(Connection& connection, const GatewayRequest& request,
+                     const service::Failure& failure, GatewayReply& reply);
   void fail_queued(Queue& queue, const Error& error, Verdict verdict = Verdict::repeat);
   void close(Connection& connection, const Error& cause);
   void drop_group(Group& group, const Error& cause);
@@ -108,10 +110,10 @@ class GatewayRouter {
   Result<void> finish_login(Connection& connection);
   Error refuse_other_book(const Connection& connection);
   Error follow_redirect(Connection& connection, std::optional<uint32_t> slot,
-                        std::string_view line);
+                        const service::Redirect& redirect);
   void refresh(const GroupPtr& group);
   void refresh_elsewhere();
-  Result<void> load_groups(const Result<RespValue>& reply);
+  Result<void> load_groups(const Result<std::string>& reply);
   void replace_groups(std::span<const std::vector<GatewayAddress>> groups,
                       std::vector<uint8_t> groups_of_slots);
 
@@ -125,7 +127,7 @@ class GatewayRouter {
   std::vector<uint8_t> groups_of_slots_;
   uint64_t last_group_number_ = 0;
   std::list<Connection> connections_;
-  std::deque<std::pair<decltype(GatewayCall::done), GatewayReply>> ended_;
+  std::deque<std::pair<decltype(GatewayCall::done), std::vector<GatewayReply>>> ended_;
   int64_t due_ns_ = 0;
   int64_t outage_ns_ = kNever;  // when a gateway first failed after the last login
   int64_t next_refresh_ns_ = kNever;

@@ -10,6 +10,7 @@ namespace casbook::client {
 namespace {
 
 constexpr size_t kRespDepthMax = 8;
+constexpr size_t kRespLineBytesMax = 64 << 10;
 // The length of a list is input, so only a short list gets its room before its items arrive.
 constexpr size_t kReservedItemsMax = 16;
 // A statement's page of 1,000 linked lists needs about a third of this.
@@ -44,7 +45,7 @@ Result<bool> RespParser::take_next(std::string_view& rest, std::vector<RespValue
   const char type = rest[0];
   if (std::string_view("+-:$*").find(type) == rest.npos) return not_resp();
   const size_t line_end = rest.find("\r\n");
-  if (std::min(line_end, rest.size()) > text_bytes_max_) return not_resp();
+  if (std::min(line_end, rest.size()) > kRespLineBytesMax) return not_resp();
   if (line_end == rest.npos) return false;
   const std::string_view line = rest.substr(1, line_end - 1);
   const auto number = parse_integer<int64_t>(line);
@@ -58,7 +59,7 @@ Result<bool> RespParser::take_next(std::string_view& rest, std::vector<RespValue
     value = {.type = RespValue::Type::integer, .integer = *number};
   } else if (type == '$' && *number >= 0) {
     const auto length = static_cast<size_t>(*number);
-    if (length > text_bytes_max_) return not_resp();
+    if (length > std::min(text_bytes_max_, kRespReplyBytesMax)) return not_resp();
     if (rest.size() < size + length + 2) return false;
     if (rest.substr(size + length, 2) != "\r\n") return not_resp();
     value = {RespValue::Type::text, std::string(rest.substr(size, length))};

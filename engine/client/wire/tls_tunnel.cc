@@ -5,10 +5,18 @@
 
 #include "base/assert.h"
 #include "base/error.h"
-#include "client/wire/reply_reader.h"
 #include "client/wire/socket.h"
 
 namespace casbook::client {
+
+std::optional<Code> find_code(std::string_view name) {
+#define CASBOOK_CODE(word, number, final, text) Code::word,
+  static constexpr Code kCodes[] = {CASBOOK_CODES(CASBOOK_CODE)};
+#undef CASBOOK_CODE
+  for (const Code code : kCodes)
+    if (name == code_name(code)) return code;
+  return std::nullopt;
+}
 
 Result<void> TlsTunnel::start(arena::OsFile& socket, std::string host,
                               std::vector<std::string> environment) {

@@ -28,6 +28,8 @@ class TunnelRunner {
   virtual ~TunnelRunner() = default;
 };
 
+std::optional<Code> find_code(std::string_view name);
+
 class TlsTunnel {
  public:
   // Replaces the connected socket by one to the tunnel.

@@ -29,7 +29,7 @@ bool has_unread_input(const Channel& channel) {
 }  // namespace
 
 RequestBuffers::RequestBuffers(const RequestLimits& limits)
-    : readers(kPrefetchedRequestsMax, RequestReader(limits)) {}
+    : readers(kPrefetchedRequestsMax, RequestReader(limits)), decoded(readers.size()) {}
 
 Connection::Connection(Service& service, SharedBuffers& buffers, Channel channel, Client client)
     : service_(service),
@@ -41,8 +41,8 @@ Connection::Connection(Service& service, SharedBuffers& buffers, Channel channel
   client_.stamps = std::make_shared<SenderStamps>(channel_.fd(), buffers_.poll_positions.front());
   client_.deliver = [this](std::string_view message) { deliver(message); };
   client_.wake = [this] { wake(); };
-  client_.add_tagged = [this](uint64_t tag, Words words) { return tagged_.add(tag, words); };
-  client_.cancel_tagged = [this](uint64_t tag) { return tagged_.cancel(tag); };
+  client_.add_tagged = std::bind_front(&TaggedRequests::add, &tagged_);
+  client_.cancel_tagged = [this](uint64_t tag) { tagged_.cancel(tag); };
   client_.list_sought_ids = [this] { return prefetch_ids(); };
   update_poll();
 }
@@ -324,10 +324,17 @@ size_t Connection::run_slice(std::string_view input, RequestBuffers& buffers, Wo
     if (ahead.empty()) break;
     const RequestReader& reader = ahead.front();
     ahead = ahead.subspan(1);
+    if (const auto frames_at = find_frames(reader, input.substr(consumed))) {
+      if (try_open_batch(reader.words(), buffers.decoded[0])) consumed += *frames_at;
+      ahead = {};
+      continue;
+    }
     if (!reader.words().empty()) {
       running_input_ = input.substr(consumed);
+      const FlatRequest* const flat =
+          reader.is_frame() ? &buffers.decoded[&reader - buffers.readers.data()] : nullptr;
       const std::string_view bytes = running_input_.substr(0, reader.bytes());
-      if (!try_run_request(reader.words(), bytes, buffers.reply, worker)) break;
+      if (!try_run_request(reader.words(), flat, bytes, buffers.reply, worker)) break;
       answer_bytes += buffers.reply.bytes().size();
       active_ms_ = now_ms;
     }
@@ -343,15 +350,23 @@ uint64_t Connection::measure_turn() {
   return static_cast<uint64_t>((now_ns - buffers_.turn_began_ns) / base::kNsPerMs);
 }
 
+// A client could not tell which requests a refusal stands for, so the connection ends with it.
+bool Connection::try_open_batch(Words batch, FlatRequest& scratch) {
+  const auto refusal = check_batch(batch, scratch);
+  if (refusal) refuse(*refusal);
+  client_.has_sent_batch = true;
+  return !refusal;
+}
+
 // Returns false if the request is postponed, and then arranges to resume.
-bool Connection::try_run_request(Words words, std::string_view bytes, Reply& reply,
-                                 Worker* worker) {
+bool Connection::try_run_request(Words words, const FlatRequest* flat, std::string_view bytes,
+                                 Reply& reply, Worker* worker) {
   if (!repeats_began_ms_.empty() && !client_.is_admitted) {
     client_.is_admitted = true;
     client_.postponed_ms = repeats_began_ms_.back();
     repeats_began_ms_.pop_back();
   }
-  const auto condition = dispatch(service_, client_, words, reply, worker);
+  const auto condition = dispatch(service_, client_, words, flat, reply, worker);
   if (condition) client_.stamps->note_request_done();
   if (condition)
     answers_.push(reply.bytes(), *condition, bytes);
@@ -378,14 +393,18 @@ std::span<const RequestReader> Connection::read_ahead(std::string_view input,
   size_t count = 0;
   for (; count < count_max && !input.empty(); ++count) {
     RequestReader& reader = buffers.readers[count];
-    const auto status = reader.read(input);
+    const auto status = reader.read(input, client_.has_sent_batch);
     if (status == RequestReader::Status::malformed && count == 0)
       refuse("ERR Protocol error: " + reader.fault());
     if (status != RequestReader::Status::complete) break;
+    if (reader.is_frame() && !buffers.decoded[count].read(reader.words()[0])) {
+      if (count == 0) refuse("ERR Protocol error: the frame is malformed");
+      break;
+    }
     input.remove_prefix(reader.bytes());
   }
   const auto requests = std::span(buffers.readers).first(count);
-  if (count > 1 && file) prefetch_payments(*file, requests);
+  if (count > 1 && file) prefetch_payments(*file, requests, buffers.decoded);
   return requests;
 }
 

@@ -20,6 +20,7 @@ struct RequestBuffers {
   explicit RequestBuffers(const RequestLimits& limits);
 
   std::vector<RequestReader> readers;  // one for each request that is read before the first is run
+  std::vector<FlatRequest> decoded;    // of each reader that has a frame
   Reply reply{};
   std::vector<char> received = std::vector<char>(32 << 10);
 };
@@ -90,7 +91,9 @@ class Connection {
   size_t run_requests(std::string_view input);
   size_t run_slice(std::string_view input, RequestBuffers& buffers, Worker* worker);
   uint64_t measure_turn();
-  bool try_run_request(Words words, std::string_view bytes, Reply& reply, Worker* worker);
+  bool try_open_batch(Words batch, FlatRequest& scratch);
+  bool try_run_request(Words words, const FlatRequest* flat, std::string_view bytes, Reply& reply,
+                       Worker* worker);
   void pause_request(uint64_t began_ms);
   void repeat_void_requests();
   void note_hang_up();

@@ -6,20 +6,20 @@ namespace casbook::gateway {
 
 namespace {
 
-constexpr size_t kTaggedRequestBytes = 4096;  // an upper estimate, without its words and its reply
+constexpr size_t kTaggedRequestBytes = 4096;  // an upper estimate, without its lists and its reply
+constexpr size_t kDecodedBytesPerByte = sizeof(std::string);  // as in a list of empty texts
 
 }  // namespace
 
-Result<void> TaggedRequests::add(uint64_t tag, Words words) {
-  CASBOOK_ASSERT(!words.empty());
+Result<void> TaggedRequests::add(const FlatRequest& flat, size_t bytes) {
+  const uint64_t tag = flat.head.tag;
   const auto [place, is_new] = requests_.try_emplace(tag);
   if (!is_new) return base::bad_argument("tag: expected a number that is not in use");
   Request& request = place->second;
   request.client = {.id = owner_.id,
                     .here = owner_.here,
                     .there = owner_.there,
-                    .protocol = owner_.protocol,
-                    .wait_policy = owner_.wait_policy,
+
                     .accepts_stale_reads = owner_.accepts_stale_reads,
                     .is_asking = owner_.is_asking,
                     .has_read_slot_map = owner_.has_read_slot_map,
@@ -35,30 +35,27 @@ Result<void> TaggedRequests::add(uint64_t tag, Words words) {
     active_.emplace(tag, &request);
     wake_();
   };
-  request.words.assign(words.begin(), words.end());
-  request.memory_bytes = kTaggedRequestBytes;
-  for (const std::string_view word : words)
-    request.memory_bytes += sizeof(std::string) + word.size();
+  request.flat = flat;
+  request.memory_bytes = kTaggedRequestBytes + kDecodedBytesPerByte * bytes;
   memory_bytes_ += request.memory_bytes;
   request.client.wake();
   return {};
 }
 
-bool TaggedRequests::cancel(uint64_t tag) {
+void TaggedRequests::cancel(uint64_t tag) {
   const auto found = requests_.find(tag);
-  if (found == requests_.end()) return false;
+  if (found == requests_.end()) return;
   found->second.is_cancelled = true;
   found->second.client.wake();
-  return true;
 }
 
 void TaggedRequests::run(Request& request, Reply& buffer) {
   Client& client = request.client;
   client.user = owner_.user;  // Its rights may have changed.
   if (client.wait) client.wait->is_cancelled |= request.is_cancelled;
-  const std::vector<std::string_view> words(request.words.begin(), request.words.end());
+  const std::string_view frame;  // Only the pipeline reads it.
   request.resume_ms.reset();
-  if (auto condition = dispatch(service_, client, words, buffer)) {
+  if (auto condition = dispatch(service_, client, {&frame, 1}, &request.flat, buffer)) {
     condition->repeat = {};
     // The client of a tag understands outcome_unknown, so its connection can stay open.
     if (condition->effect == Effect::changes_leases) condition->effect = Effect::pays;
@@ -99,10 +96,7 @@ void TaggedRequests::settle(const Watermarks& watermarks, AnswerQueue& answers) 
     const bool is_kept = request->answer.settle(watermarks, now_ms, service_.wait_recorder());
     CASBOOK_ASSERT(is_kept);
     if (request->answer.awaited()) continue;
-    Reply head;
-    head.set_protocol(request->client.protocol);
-    head.push(3).text("async").integer(static_cast<int64_t>(tag));
-    answers.push(std::string(head.bytes()).append(request->answer.sendable()));
+    answers.push(request->answer.sendable());
     remove(tag);
   }
 }

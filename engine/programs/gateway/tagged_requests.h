@@ -1,4 +1,4 @@
-// The requests of one connection that CASBOOK.ASYNC has taken out of its pipeline. Each runs as if
+// The detached requests of one connection, which have left its pipeline. Each runs as if
 // it had a connection of its own, and its reply is sent as soon as it is safe.
 #pragma once
 
@@ -13,9 +13,9 @@ class TaggedRequests {
       : service_(service), owner_(owner), wake_(std::move(wake)) {}
 
   // The next resume() runs the request. Errors: bad_argument if the tag is in use.
-  Result<void> add(uint64_t tag, Words words);
-  // Ends the request's wait for a lock or a payment. Returns whether the tag is in use.
-  bool cancel(uint64_t tag);
+  Result<void> add(const FlatRequest& flat, size_t bytes);
+  // Ends the request's wait for a lock or a payment.
+  void cancel(uint64_t tag);
   // Runs the requests that are due.
   void resume(Reply& buffer);
   // Appends the replies that the watermarks allow to `answers`.
@@ -34,7 +34,7 @@ class TaggedRequests {
  private:
   struct Request {
     Client client;
-    std::vector<std::string> words{};
+    FlatRequest flat{};
     AnswerQueue answer{};
     std::optional<uint64_t> resume_ms = 0;  // It is absent once the request has run.
     std::optional<Handle<uv_timer_t>> timer{};

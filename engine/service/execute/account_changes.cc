@@ -1,6 +1,13 @@
 #include "service/execute/account_changes.h"
 
+#include <boost/mp11/algorithm.hpp>
+
 namespace casbook::service {
+namespace {
+
+Result<void> without_value(const auto& made) { return made ? Result<void>() : made.error(); }
+
+}  // namespace
 
 Result<api::AnyCall> resolve_change(const client::AnyRequest& request, AccountSource& source) {
   if (const auto* const ledger = std::get_if<client::OpenLedger>(&request))
@@ -15,8 +22,10 @@ Result<api::AnyCall> resolve_change(const client::AnyRequest& request, AccountSo
   CASBOOK_ASSERT(find_changed_account(request) != nullptr);
   const auto account = source.describe_account(*find_changed_account(request));
   if (!account) return account.error();
-  if (client::is_one_of<client::CloseAccount>(request)) return {api::CloseAccountCall{account->account}};
-  if (client::is_one_of<client::ReopenAccount>(request)) return {api::ReopenAccountCall{account->account}};
+  if (client::is_one_of<client::CloseAccount>(request))
+    return {api::CloseAccountCall{account->account}};
+  if (client::is_one_of<client::ReopenAccount>(request))
+    return {api::ReopenAccountCall{account->account}};
   const auto& asked = std::get<client::ChangeAccount>(request);
   const auto limits = limits_of(asked.bounds.value_or(client::Bounds{}), account->scale);
   if (!limits) return limits.error();
@@ -25,8 +34,16 @@ Result<api::AnyCall> resolve_change(const client::AnyRequest& request, AccountSo
   return {call};
 }
 
+Result<void> read_change_answer(size_t kind, const api::ForwardedCall& done) {
+  using boost::mp11::mp_find;
+  if (kind == mp_find<api::AnyCall, api::OpenLedgerCall>::value)
+    return without_value(done.answer<LedgerInfo>());
+  if (kind == mp_find<api::AnyCall, api::OpenAccountCall>::value)
+    return without_value(done.answer<Account>());
+  return done.answer<void>();
+}
+
 Result<void> commit_change(const api::AnyCall& call, Session& session, const ChangeOptions& how) {
-  const auto without_value = [](const auto& made) { return made ? Result<void>() : made.error(); };
   if (const auto* const of = std::get_if<api::OpenLedgerCall>(&call))
     return without_value(session.open_ledger(of->name, of->scale, how));
   if (const auto* const of = std::get_if<api::OpenAccountCall>(&call))

@@ -24,8 +24,7 @@ PaymentView view_head(const PaymentInfo& payment) {
 }
 
 client::Effect view_effect(std::string account, uint32_t scale, const HistoryLine& line) {
-  return {std::move(account), scale,
-          line.change,        line.held_change,
+  return {std::move(account),   scale,          line.change, line.held_change,
           line.available_after, line.held_after};
 }
 

@@ -12,7 +12,8 @@
 #include <boost/mp11/algorithm.hpp>
 #include <chrono>
 #include <cstdint>
-#include <cstring>
+#include <cstdlib>
+#include <limits>
 #include <map>
 #include <optional>
 #include <string>
@@ -60,6 +61,8 @@ void emit(Sink& sink, const T& value) {
   } else if constexpr (requires { value.begin(); }) {
     if constexpr (!requires { std::tuple_size<T>::value; }) sink.number(value.size());
     for (const auto& item : value) emit(sink, item);
+  } else if constexpr (!std::is_default_constructible_v<T>) {
+    std::abort();  // It has a handle, which no bytes can stand for.
   } else if constexpr (!std::is_empty_v<T>) {
     Fields<T>::visit(value, [&](const char*, const auto& member) { emit(sink, member); });
   }

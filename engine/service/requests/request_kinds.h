@@ -25,6 +25,11 @@ inline bool is_read(const AnyRequest& request) {
                    ReadSettings>(request);
 }
 
+// Returns whether it opens or changes a ledger or an account.
+inline bool is_account_change(const AnyRequest& request) {
+  return is_one_of<OpenLedger, OpenAccount, ChangeAccount, CloseAccount, ReopenAccount>(request);
+}
+
 // Returns the account that the request changes, or null.
 inline const std::string* find_changed_account(const AnyRequest& request) {
   if (const auto* const change = std::get_if<ChangeAccount>(&request)) return &change->account;

@@ -22,7 +22,7 @@ CASBOOK_VALUES(base::Reason, other_protocol);
 template <> struct LastValue<Code> { static constexpr auto kValue = static_cast<Code>(UINT16_MAX); };
 
 CASBOOK_FIELDS(Position, value);
-CASBOOK_FIELDS(Account, index, ledger);
+CASBOOK_FIELDS(Account, index, ledger, stamp);
 CASBOOK_FIELDS(AccountLimits, min_available, max_available);
 CASBOOK_FIELDS(Error, code, replayed, position, time_ms, detail, recorded, posting, account, payment,
                error_number, reason, amount);

@@ -274,15 +274,16 @@ Result<void> name_transfers(std::span<const Transfer> transfers, bool is_list, T
 
 Result<AccountLimits> limits_of(const Bounds& bounds, uint32_t scale) {
   Checks checks;
-  const auto units_of = [&](const std::optional<Money>& bound) -> std::optional<Amount> {
+  const auto units_of = [&](const char* field,
+                            const std::optional<Money>& bound) -> std::optional<Amount> {
     if (!bound) return std::nullopt;
     if (const auto* const units = std::get_if<Amount>(&*bound)) return *units;
     const auto parsed = parse_signed_amount(std::get<std::string>(*bound), scale);
     if (parsed) return *parsed;
-    checks.also(parsed.error());
+    checks.also(base::bad_argument(field + parsed.error().detail));
     return std::nullopt;
   };
-  const AccountLimits limits{units_of(bounds.min), units_of(bounds.max)};
+  const AccountLimits limits{units_of("MIN: ", bounds.min), units_of("MAX: ", bounds.max)};
   return checks.result() ? Result(limits) : checks.result().error();
 }
 

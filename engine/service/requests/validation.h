@@ -2,8 +2,8 @@
 // Errors: bad_argument, which names the field.
 #pragma once
 
-#include <cstring>
 #include <casbook/client.h>
+#include <cstring>
 
 #include "service/requests/named_request.h"
 #include "service/requests/request_kinds.h"

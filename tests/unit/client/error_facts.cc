@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "api/forward/call_codec.h"
-#include "client/wire/reply_reader.h"
+#include "service/requests/batch.h"
 
 namespace casbook::client::error_facts_test {
 namespace {
@@ -20,18 +20,14 @@ TEST(ErrorFacts, SurviveAForwardedCallWithAnotherMessage) {
   EXPECT_EQ(received.error().amount, 15);
 }
 
-TEST(ErrorFacts, ComeOnlyFromTheFieldsOfAGatewaysError) {
-  const Error stale =
-      parse_gateway_error("CASBOOK wait_cancelled retry=now reason=stale_stamp amount=7 - x").error;
-  EXPECT_EQ(stale.reason, base::Reason::stale_stamp);
-  EXPECT_EQ(stale.amount, 7);
-  for (const char* line : {"CASBOOK wait_cancelled retry=now - 7 is the stamp for the next attempt",
-                           "CASBOOK wait_cancelled retry=now - reason=stale_stamp amount=7",
-                           "CASBOOK wait_cancelled retry=now reason=verbatim amount=many - x"}) {
-    const Error error = parse_gateway_error(line).error;
-    EXPECT_EQ(error.reason, base::Reason::none) << line;
-    EXPECT_FALSE(error.amount) << line;
-  }
+TEST(ErrorFacts, SurviveAGatewaysFailureWithAnotherMessage) {
+  service::Failure sent{base::error_for(base::Reason::stale_stamp, 7), true};
+  sent.error.detail = "reason=rest_of_hold amount=8";
+  service::Failure received;
+  ASSERT_TRUE(service::flat::Reader(service::flat::encode(sent)).read_last(received));
+  EXPECT_EQ(received.error.reason, base::Reason::stale_stamp);
+  EXPECT_EQ(received.error.amount, 7);
+  EXPECT_TRUE(received.must_retry);
 }
 
 }  // namespace

@@ -86,7 +86,9 @@ uint64_t count_payment_room(const service::LedgerService& book) {
 
 Result<void> ApplyTarget::await_best_level() const {
   if (remote_) {
-    const auto reply = remote_->client().call({{"CASBOOK.BOOK", "LEVEL", remote_->best_level()}});
+    const auto reply =
+        remote_->client().send({.bytes = service::encode_link_request(service::DescribeBook{}),
+                                .level = service::AskedLevel::best});
     if (reply && remote_->has_been_replaced()) return Code::undone;
     return reply ? Result<void>() : reply.error();
   }

@@ -8,7 +8,7 @@
 #include "cli/apply/apply_leader.h"
 #include "cli/job_guards.h"
 #include "cli/stop_signals.h"
-#include "client/wire/reply_reader.h"
+#include "client/service/reply_reader.h"
 #include "shared/output.h"
 
 namespace casbook::cli {

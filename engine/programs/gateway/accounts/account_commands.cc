@@ -5,8 +5,9 @@
 #include "gateway/accounts/account_reply.h"
 #include "gateway/cluster/forwarding.h"
 #include "gateway/cluster/routing.h"
-#include "gateway/commands/query.h"
+#include "gateway/commands/handlers.h"
 #include "gateway/payments/lookups.h"
+#include "service/execute/account_changes.h"
 
 namespace casbook::gateway {
 
@@ -18,7 +19,16 @@ struct AccountRequest {
   AccountId id{};
   std::optional<std::string_view> min{}, max{};
   AccountChange change{};
-  ChangeOptions how{Level::memory};  // The dispatcher holds the reply back for its level.
+  std::optional<Position> unchanged_since{};
+
+  std::string account() const { return std::string(call.words[1]); }
+  client::Bounds bounds() const {
+    const auto bound = [](std::string_view word) -> std::optional<client::Money> {
+      if (is_keyword(word, "none")) return std::nullopt;
+      return std::string(word);
+    };
+    return {bound(min.value_or("0")), bound(max.value_or("none"))};
+  }
 };
 using AccountOption = Option<AccountRequest>;
 
@@ -44,7 +54,7 @@ Result<void> take_frozen(AccountRequest& into, Words values) {
 }
 
 Result<void> take_unchanged(AccountRequest& into, Words values) {
-  return parse_position("UNCHANGED", values[0], into.how.unchanged_since);
+  return parse_position("UNCHANGED", values[0], into.unchanged_since);
 }
 
 constexpr AccountOption kChangeOptions[] = {
@@ -55,24 +65,6 @@ constexpr std::span<const AccountOption> kCloseOptions{kChangeOptions, 4};
 constexpr std::span<const AccountOption> kOpenOptions{kChangeOptions + 2, 5};
 constexpr std::span<const AccountOption> kLevelAndTimeout{kChangeOptions + 2, 2};
 
-Result<void> parse_limit(std::string_view field, std::string_view word, uint32_t scale,
-                         std::optional<Amount>& into) {
-  if (is_keyword(word, "none")) return {};
-  const auto amount = parse_signed_amount(word, scale);
-  if (!amount) return base::bad_argument(std::string(field) + ": " + amount.error().detail);
-  into = *amount;
-  return {};
-}
-
-Result<AccountLimits> parse_limits(const AccountRequest& request, uint32_t scale) {
-  AccountLimits limits = kNoLimits;
-  auto parsed = parse_limit("MIN", request.min.value_or("0"), scale, limits.min_available);
-  if (parsed)
-    parsed = parse_limit("MAX", request.max.value_or("none"), scale, limits.max_available);
-  if (!parsed) return parsed.error();
-  return limits;
-}
-
 Result<void> parse_account_request(AccountRequest& request, size_t first_option,
                                    std::span<const AccountOption> options) {
   const Call& call = request.call;
@@ -82,132 +74,139 @@ Result<void> parse_account_request(AccountRequest& request, size_t first_option,
   return parsed;
 }
 
-// A follower catches up first, so that the changes of one connection keep their order.
-Result<void> enter_to_manage(Call& call) {
-  if (auto entered = call.enter_to_change(Effect::pays); !entered) return entered;
-  return catch_up(call);
-}
-
-Result<AccountInfo> find_managed_account(const AccountRequest& request) {
-  Call& call = request.call;
-  if (auto routed = route_by(call, request.id); !routed) return routed.error();
-  if (auto entered = enter_to_manage(call); !entered) return entered.error();
-  auto account = find_account(call, request.id, Right::manage);
-  if (account && !call.file->is_handle_stable(account->account))
-    return postpone_for_opening(call, request.id.value.text());
-  return account;
-}
-
-// Forwards `remote`, or else runs work(session), which does the same here.
-template <class Remote, class Work>
-Result<void> commit_or_forward(const AccountRequest& request, const Remote& remote, Work work) {
-  Call& call = request.call;
-  const auto write = [](Reply& reply, const auto& outcome) {
-    return outcome ? answered(reply.ok()) : Result<void>(outcome.error());
-  };
-  call.lsn_before = call.file->last_lsn();
-  const auto stamp = api::stamp_session(call.file->session(), {call.stamp});
-  if (!call.is_forwarded) return write(call.reply, work(call.file->session()));
-  const api::CallPtr sent = forward_payments(call, remote, 1, request.how.unchanged_since);
-  answer_when_forwarded(call, [write, sent](Reply& reply) {
-    return write(reply, sent->answer<typename Remote::Answer>());
-  });
-  return {};
-}
-
 Result<void> run_open_ledger(Call& call) {
   AccountRequest request{call};
-  const std::string_view name = call.words[1];
-  uint32_t scale = 0;
-  if (auto parsed = parse_within("scale", call.words[2], 0, kScaleMax, scale); !parsed)
+  client::OpenLedger opening{std::string(call.words[1])};
+  if (auto parsed = parse_within("scale", call.words[2], 0, kScaleMax, opening.scale); !parsed)
     return parsed;
   if (auto parsed = parse_options(call.words.subspan(3), kLevelAndTimeout, request); !parsed)
     return parsed;
-  if (name.empty() || name.size() > kLedgerNameBytesMax)
-    return bad_word("ledger", "1 to 16 bytes", name);
-  if (!call.user().has_over_ledger(Right::manage, name))
-    return call.user().lacks(Right::manage, name);
-  // One group decides, because two groups must never open a ledger with different scales.
-  if (slots_of(call.service)) call.slot = slot_of(name);
-  if (auto entered = enter_to_manage(call); !entered) return entered;
-  return commit_or_forward(
-      request, api::OpenLedgerCall{std::string(name), scale},
-      [&](Session& session) { return session.open_ledger(name, scale, request.how); });
+  if (opening.name.empty() || opening.name.size() > kLedgerNameBytesMax)
+    return bad_word("ledger", "1 to 16 bytes", opening.name);
+  return run_change(call, opening, {});
 }
 
 Result<void> run_open_account(Call& call) {
   AccountRequest request{call};
   if (auto parsed = parse_account_request(request, 3, kOpenOptions); !parsed) return parsed;
-  if (!call.user().has_over_account(Right::manage, call.words[2], request.id))
-    return call.user().lacks(Right::manage, request.id.value.text());
-  if (auto routed = route_by(call, request.id); !routed) return routed;
-  if (auto entered = enter_to_manage(call); !entered) return entered;
-  const auto ledger = find_ledger(call, call.words[2], Right::manage);
-  if (!ledger) return ledger.error();
-  const auto limits = parse_limits(request, (*ledger)->scale);
-  if (!limits) return limits.error();
-  const AccountOptions options{(*ledger)->name, *limits, request.change.code.value_or(0)};
-  return commit_or_forward(
-      request, api::OpenAccountCall{request.id, options},
-      [&](Session& session) { return session.open_account(request.id, options, request.how); });
+  return run_change(call,
+                    client::OpenAccount{request.account(), std::string(call.words[2]),
+                                        request.bounds(), request.change.code.value_or(0)},
+                    {});
 }
 
 Result<void> run_change_account(Call& call) {
   AccountRequest request{call};
   if (auto parsed = parse_account_request(request, 2, kChangeOptions); !parsed) return parsed;
-  AccountChange& change = request.change;
+  client::ChangeAccount change{request.account(), {}, request.change.code, request.change.frozen};
   // The book replaces both limits, and keeping one would race with another client's change.
   if (request.min.has_value() != request.max.has_value())
     return base::bad_argument("MIN, MAX: expected both or neither. Give none for no limit");
   if (!request.min && !change.code && !change.frozen)
     return base::bad_argument("expected something to change: MIN and MAX, FROZEN or CODE");
-  const auto account = find_managed_account(request);
-  if (!account) return account.error();
-  if (request.min) {
-    const auto limits = parse_limits(request, account->scale);
-    if (!limits) return limits.error();
-    change.limits = *limits;
-  }
-  return commit_or_forward(request, api::ChangeAccountCall{account->account, change},
-                           [&](Session& session) {
-                             return session.change_account(account->account, change, request.how);
-                           });
+  if (request.min) change.bounds = request.bounds();
+  return run_change(call, change, request.unchanged_since);
 }
 
-template <class Request, auto Change>
+template <class Request>
 Result<void> run_close_or_reopen(Call& call) {
   AccountRequest request{call};
   if (auto parsed = parse_account_request(request, 2, kCloseOptions); !parsed) return parsed;
-  const auto account = find_managed_account(request);
-  if (!account) return account.error();
-  return commit_or_forward(request, Request{account->account}, [&](Session& session) {
-    return (session.*Change)(account->account, request.how);
-  });
+  return run_change(call, Request{request.account()}, request.unchanged_since);
 }
-
-constexpr auto kRunClose = run_close_or_reopen<api::CloseAccountCall, &Session::close_account>;
-constexpr auto kRunReopen = run_close_or_reopen<api::ReopenAccountCall, &Session::reopen_account>;
 
 Result<void> run_account(Call& call) {
   Query query{call};
-  const auto account = begin_reading_account(query, kReadOptions);
+  if (auto parsed = parse_account_query(query, kReadOptions); !parsed) return parsed;
+  const auto account = read(query, client::ReadAccount{std::string(call.words[1])});
   if (!account) return account.error();
-  const auto balance = call.file->book().balance(account->account);
-  if (!balance) return balance.error();
-  write_account(call, *account, *balance);
+  write_account(call, *account);
   return {};
+}
+
+// The ledgers and accounts that the user may manage.
+class ManagedAccounts final : public service::AccountSource {
+ public:
+  explicit ManagedAccounts(Call& call) : call_(call) {}
+
+  Result<uint32_t> find_scale(const std::string& name) override {
+    const auto ledger = find_ledger(call_, name, Right::manage);
+    return ledger ? Result((*ledger)->scale) : ledger.error();
+  }
+
+  Result<AccountInfo> describe_account(const std::string& id) override {
+    auto account = find_account(call_, client::checked_account(id), Right::manage);
+    if (account && !call_.file->is_handle_stable(account->account))
+      return postpone_for_opening(call_, account->id.value.text());
+    return account;
+  }
+
+ private:
+  Call& call_;
+};
+
+// Checks the rights that need no book, and sets the call's slot.
+Result<void> route_change(Call& call, const client::AnyRequest& request) {
+  const User& user = call.user();
+  if (const auto* const ledger = std::get_if<client::OpenLedger>(&request)) {
+    if (!user.has_over_ledger(Right::manage, ledger->name))
+      return user.lacks(Right::manage, ledger->name);
+    // One group decides, because two groups must never open a ledger with different scales.
+    if (slots_of(call.service)) call.slot = slot_of(ledger->name);
+    return {};
+  }
+  if (auto allowed = user.expect(Right::manage); !allowed) return allowed;
+  const auto* const opening = std::get_if<client::OpenAccount>(&request);
+  const AccountId id =
+      client::checked_account(opening ? opening->account : *find_changed_account(request));
+  if (opening && !user.has_over_account(Right::manage, opening->ledger, id))
+    return user.lacks(Right::manage, id.value.text());
+  return route_by(call, id);
 }
 
 constexpr Command kAccountCommands[] = {
     {"casbook.openledger", -3, run_open_ledger, kWrites, kOneKey},
     {"casbook.openaccount", -3, run_open_account, kWrites, kOneKey},
     {"casbook.changeaccount", -2, run_change_account, kWrites, kOneKey},
-    {"casbook.closeaccount", -2, kRunClose, kWrites, kOneKey},
-    {"casbook.reopenaccount", -2, kRunReopen, kWrites, kOneKey},
+    {"casbook.closeaccount", -2, run_close_or_reopen<client::CloseAccount>, kWrites, kOneKey},
+    {"casbook.reopenaccount", -2, run_close_or_reopen<client::ReopenAccount>, kWrites, kOneKey},
     {"casbook.account", -2, run_account, 0, kOneKey},
 };
 
 }  // namespace
+
+Result<void> run_change(Call& call, const client::AnyRequest& request,
+                        std::optional<Position> unchanged_since) {
+  if (auto routed = route_change(call, request); !routed) return routed;
+  if (auto entered = call.enter_to_change(Effect::pays); !entered) return entered;
+  // A follower catches up first, so that the changes of one connection keep their order.
+  if (auto current = catch_up(call); !current) return current;
+  ManagedAccounts accounts(call);
+  const auto change = service::resolve_change(request, accounts);
+  if (!change) return change.error();
+  call.lsn_before = call.file->last_lsn();
+  if (call.is_forwarded) {
+    const api::CallPtr sent = forward_payments(call, *change, 1, unchanged_since);
+    answer_when_forwarded(call, [sent, kind = change->index()](Reply& reply) {
+      const auto done = service::read_change_answer(kind, *sent);
+      return done ? answered(reply.ok()) : done;
+    });
+    return {};
+  }
+  // The dispatcher holds the reply back for its level.
+  const auto stamp = api::stamp_session(call.file->session(), {call.stamp});
+  const auto done = service::commit_change(
+      *change, call.file->session(), {.level = Level::memory, .unchanged_since = unchanged_since});
+  return done ? answered(call.reply.ok()) : done;
+}
+
+Result<client::AccountView> read(Query& query, const client::ReadAccount& request) {
+  query.account = client::checked_account(request.account);
+  if (auto entered = enter_reading(query); !entered) return entered.error();
+  auto account = service::execute(request, reading_of(query.call));
+  if (!account) return doubt_absence(query, account.error());
+  return account;
+}
 
 Commands account_commands() { return kAccountCommands; }
 

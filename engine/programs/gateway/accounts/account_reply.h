@@ -8,6 +8,6 @@
 namespace casbook::gateway {
 
 // Precondition: the user may read the account.
-void write_account(Call& call, const AccountInfo& account, const Balance& balance);
+void write_account(Call& call, const client::AccountView& account);
 
 }  // namespace casbook::gateway

@@ -1,27 +1,29 @@
 // CASBOOK.HOLDINFO, .HOLDS and .ALLHOLDS.
 #include "book/pay/money_rules.h"
 #include "gateway/cluster/routing.h"
+#include "gateway/commands/handlers.h"
 #include "gateway/commands/query.h"
 #include "gateway/payments/lookups.h"
 #include "service/requests/hold_page.h"
+#include "service/requests/validation.h"
 
 namespace casbook::gateway {
 
 namespace {
 
-void write_hold(Reply& reply, const HoldInfo& hold, const AccountInfo& account, uint32_t more = 0) {
+void write_hold(Reply& reply, const client::HoldView& hold, uint32_t more = 0) {
   reply.map(12 + more);
-  reply.text("id").text(hold.id.value.text());
+  reply.text("id").text(hold.id);
   reply.text("state").text(hold_state_name(hold.state));
-  reply.text("account").text(account.id.value.text());
-  reply.text("ledger").text(account.ledger);
-  reply.text("amount").text(format_amount(hold.amount, account.scale));
-  reply.text("captured").text(format_amount(hold.captured, account.scale));
+  reply.text("account").text(hold.account);
+  reply.text("ledger").text(hold.ledger);
+  reply.text("amount").text(format_amount(hold.amount, hold.scale));
+  reply.text("captured").text(format_amount(hold.captured, hold.scale));
   reply.text("code").integer(hold.code);
   reply.text("position").position(hold.placed);
   reply.text("time_ms").integer(hold.placed_ms);
   reply.text("ended_ms").integer(hold.ended_ms);
-  reply.text("ttl_ms").integer(hold.remaining ? std::max<int64_t>(hold.remaining->count(), 0) : -1);
+  reply.text("ttl_ms").integer(hold.remaining ? hold.remaining->count() : -1);
   reply.text("ended_position").position(hold.ended);
 }
 
@@ -36,17 +38,12 @@ Result<void> run_hold_info(Call& call) {
   Query query{call};
   PaymentId id;
   if (auto parsed = parse_id("hold", call.words[1], id); !parsed) return parsed;
-  if (auto begun = begin_reading(query, kOptions); !begun) return begun;
-  const auto hold = api::read_hold(call.file->book(), id, call.slot);
-  // An ID of another slot's payer must not redirect the request.
-  if (hold ? !is_of_slot(call, hold->account) : hold.error().code == Code::slot_moved)
-    return check_route(call) ? book::hold_missing(id) : Error{.code = Code::slot_moved};
+  if (auto parsed = parse_options(call.words.subspan(2), kOptions, query); !parsed) return parsed;
+  const auto hold = read(query, client::ReadHold{std::string(call.words[1]), query.payer()});
   if (!hold) return hold.error();
-  const auto account = check_account(call, hold->account, Right::read);
-  if (!account) return account.error();
   // The hash would let another user try out the indexes of accounts.
   const bool shows_content = query.is_here && call.user().has_everywhere(Right::read);
-  write_hold(call.reply, *hold, *account, shows_content);
+  write_hold(call.reply, *hold, shows_content);
   if (!shows_content) return {};
   const api::Core& core = call.file->core();
   const auto cell = book::HoldTable(core.store, core.tables).recall_hold(id, call.slot);
@@ -82,7 +79,7 @@ Result<void> answer_hold_page(const Query& query, std::optional<Account> of) {
   for (const HoldInfo& hold : page->holds) {
     const auto account = check_account(call, hold.account, Right::read);
     if (!account) return account.error();
-    write_hold(call.reply, hold, *account);
+    write_hold(call.reply, service::view_hold(hold, *account));
   }
   return {};
 }
@@ -90,8 +87,14 @@ Result<void> answer_hold_page(const Query& query, std::optional<Account> of) {
 Result<void> run_holds(Call& call) {
   static constexpr auto kOptions = read_options_and(kCursorOption, kCountOption);
   Query query{call};
-  const auto account = begin_reading_account(query, kOptions);
-  return account ? answer_hold_page(query, account->account) : account.error();
+  if (auto parsed = parse_account_query(query, kOptions); !parsed) return parsed;
+  const std::string cursor = service::format_page_cursor(query.since.value_or(Position{}));
+  const auto page = read(query, client::ListHolds{std::string(call.words[1]), cursor, query.count});
+  if (!page) return page.error();
+  call.reply.map(2).text("next").position(client::checked_cursor(page->next));
+  call.reply.text("holds").array(page->holds.size());
+  for (const client::HoldView& hold : page->holds) write_hold(call.reply, hold);
+  return {};
 }
 
 Result<void> run_all_holds(Call& call) {
@@ -109,6 +112,24 @@ constexpr Command kHoldReadingCommands[] = {
 };
 
 }  // namespace
+
+Result<client::HoldView> read(Query& query, const client::ReadHold& request) {
+  query.set_payer(request.payer);
+  if (auto entered = enter_reading(query); !entered) return entered.error();
+  // Only a route names the slot here. An ID of another slot's payer must not redirect the request.
+  auto hold = service::execute(client::ReadHold{request.id}, reading_of(query.call));
+  if (!hold && hold.error().code == Code::slot_moved && check_route(query.call))
+    return book::hold_missing(client::checked_payment(request.id));
+  return hold;
+}
+
+Result<client::HoldList> read(Query& query, const client::ListHolds& request) {
+  query.account = client::checked_account(request.account);
+  if (auto entered = enter_reading(query); !entered) return entered.error();
+  auto page = execute_as_job(query.call, query.call.service.ring_jobs, request);
+  if (!page) return doubt_absence(query, page.error());
+  return page;
+}
 
 Commands hold_reading_commands() { return kHoldReadingCommands; }
 

@@ -3,6 +3,7 @@
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/query.h"
 #include "gateway/payments/lookups.h"
+#include "service/execute/reads.h"
 
 namespace casbook::gateway {
 
@@ -73,7 +74,7 @@ Result<void> run_accounts(Call& call) {
   call.reply.text("position").position(page->position);
   call.reply.text("accounts").array(page->accounts.size());
   for (size_t i = 0; i < page->accounts.size(); ++i)
-    write_account(call, page->accounts[i], page->balances[i]);
+    write_account(call, service::view_account(page->accounts[i], page->balances[i]));
   return {};
 }
 

@@ -6,6 +6,7 @@
 #include "gateway/cluster/forwarding.h"
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/commands.h"
+#include "gateway/commands/handlers.h"
 
 namespace casbook::gateway {
 
@@ -143,6 +144,19 @@ Result<void> run_cluster(Call& call) {
 constexpr Command kClusterCommands[] = {{"cluster", -2, run_cluster}};
 
 }  // namespace
+
+Result<std::vector<service::GroupView>> read(Query& query, const service::ListGroups&) {
+  Call& call = query.call;
+  if (try_await_leader(call, call.service.observe_topology())) return Code::wait_timeout;
+  if (auto member = check_membership(call, false); !member) return member.error();
+  std::vector<service::GroupView> groups;
+  for (const Shard& shard : list_shards(call.service, call.client.here)) {
+    auto& [gateways, slots] = groups.emplace_back();
+    for (const Peer& peer : shard.peers) gateways.push_back({peer.gateway.host, peer.gateway.port});
+    for (const sharding::SlotRun& run : shard.runs) slots.emplace_back(run.first, run.last);
+  }
+  return groups;
+}
 
 Commands cluster_commands() { return kClusterCommands; }
 

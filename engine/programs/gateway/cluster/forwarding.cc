@@ -154,15 +154,14 @@ void answer_when_forwarded(Call& call, std::function<Result<void>(Reply&)> write
     calls.push_back(call.client.forwarded[i].call);
   CASBOOK_ASSERT(!calls.empty());
   auto answer = [calls = std::move(calls), write = std::move(write),
-                 protocol = call.client.protocol,
+                 protocol = call.reply.protocol(),
                  &counters = call.service.counters]() -> std::optional<DeferredAnswer> {
     if (!std::ranges::all_of(calls, &api::ForwardedCall::is_done)) return std::nullopt;
-    Reply reply;
-    reply.set_protocol(protocol);
+    Reply reply(protocol);
     const auto written = write(reply);
     if (written) return DeferredAnswer{std::string(reply.bytes())};
     reply.clear();
-    reply.error(error_line(without_redirect(written.error())));
+    reply.refuse(without_redirect(written.error()));
     const bool is_void = written.error().code == Code::backpressure;
     counters.errors += !is_void;
     return DeferredAnswer{.bytes = std::string(reply.bytes()), .is_void = is_void};
@@ -175,9 +174,9 @@ void answer_when_forwarded(Call& call, std::function<Result<void>(Reply&)> write
 
 Error without_redirect(Error refusal) {
   if (refusal.code != Code::not_leader) return refusal;
-  return redis_error(
-      "CLUSTERDOWN not_leader retry=now - " +
-      (refusal.detail.empty() ? "the request did not reach the leader" : refusal.detail));
+  return cluster_down("not_leader retry=now - " + (refusal.detail.empty()
+                                                       ? "the request did not reach the leader"
+                                                       : refusal.detail));
 }
 
 }  // namespace casbook::gateway

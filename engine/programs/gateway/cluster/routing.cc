@@ -10,15 +10,15 @@ constexpr uint64_t kHandOverTimeoutMs = 100;
 // `casbook groups add 1` writes the first layout, and only then tells the book in use to join.
 constexpr std::chrono::seconds kFoundingTimeMax{5};
 
-Error cluster_down(const char* reason, const std::string& advice) {
-  return redis_error(std::string("CLUSTERDOWN ") + reason + " retry=after_change - " + advice);
+Error not_serving(const char* reason, const std::string& advice) {
+  return cluster_down(std::string(reason) + " retry=after_change - " + advice);
 }
 
 Result<void> check_book_admitted(const Service& service) {
   const auto admitted = book::check_admitted(service.file()->core().store);
   if (admitted) return {};
-  return cluster_down("not_admitted", std::string(code_text(Code::not_admitted)) + " (" +
-                                          admitted.error().detail + ")");
+  return not_serving("not_admitted", std::string(code_text(Code::not_admitted)) + " (" +
+                                         admitted.error().detail + ")");
 }
 
 // Returns the group's leader, if known, followed by its other gateways.
@@ -33,10 +33,12 @@ std::vector<Peer> list_gateways(Service& service, const book::SlotTable& table, 
   return peers;
 }
 
-Error send_to(const Call& call, const std::optional<Endpoint>& gateway, bool is_lasting) {
-  if (!gateway) return redis_error("CLUSTERDOWN not_leader retry=now - no leader is known");
+Error send_to(Call& call, const std::optional<Endpoint>& gateway, bool is_lasting) {
+  if (!gateway) return cluster_down("not_leader retry=now - no leader is known");
+  call.redirect = {{gateway->host, gateway->port}, call.slot};
   return redis_error((is_lasting ? "MOVED " : "ASK ") + std::to_string(slot_of(call.routing_key)) +
-                     " " + gateway->text());
+                         " " + gateway->text(),
+                     Code::io_error);
 }
 
 Error send_to_group(Call& call, const book::SlotTable& table, uint32_t group, bool is_lasting) {
@@ -66,21 +68,20 @@ Result<void> check_membership(Call& call, bool is_reading) {
       });
   // A follower that is being rebuilt has not applied the record by which its book joined.
   if (service.file() && !service.file()->leads() && (has_layout || !has_read_etcd))
-    return redis_error(
-        "CLUSTERDOWN not_joined retry=now - this host is a follower, and its copy of the book has "
+    return cluster_down(
+        "not_joined retry=now - this host is a follower, and its copy of the book has "
         "not joined the sharded deployment yet");
   if (!has_read_etcd)
     return call.postpone(
-        cluster_down("not_joined",
-                     "this book has not joined a sharded deployment, and the gateway could not "
-                     "read from etcd whether one exists. Check that etcd is reachable"));
+        not_serving("not_joined",
+                    "this book has not joined a sharded deployment, and the gateway could not "
+                    "read from etcd whether one exists. Check that etcd is reachable"));
   if (!has_layout) return {};
   if (!service.file())
-    return call.postpone(
-        redis_error("CLUSTERDOWN book_moved retry=now - the book is being rebuilt"));
-  const Error down = cluster_down("not_joined",
-                                  "etcd holds the layout of a sharded deployment that this book "
-                                  "has not joined. Run casbook groups add");
+    return call.postpone(cluster_down("book_moved retry=now - the book is being rebuilt"));
+  const Error down = not_serving("not_joined",
+                                 "etcd holds the layout of a sharded deployment that this book "
+                                 "has not joined. Run casbook groups add");
   const bool is_founding =
       founded_at && SharedPeerState::Clock::now() < *founded_at + kFoundingTimeMax;
   return is_founding ? call.postpone(down) : down;
@@ -132,7 +133,7 @@ Error reroute(Call& call, const Error& refusal) {
 
 Error explain_missing_leader(Service& service) {
   const auto down = [](const std::string& reason) {
-    return redis_error("CLUSTERDOWN not_leader retry=now - " + reason);
+    return cluster_down("not_leader retry=now - " + reason);
   };
   const Topology& topology = service.observe_topology();
   if (!service.file()) return down("this host is rebuilding its copy of the book");

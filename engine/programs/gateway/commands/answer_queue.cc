@@ -58,9 +58,24 @@ Error explain_loss(const Condition& condition, const Watermarks& watermarks) {
 
 }  // namespace
 
+void AnswerQueue::send(const Condition& condition, std::string_view answer) {
+  constexpr size_t kOutcomesBytes = 16 << 10;
+  if (condition.tag) service::flat::append(outcomes_, *condition.tag, answer);
+  if (!condition.tag || outcomes_.size() >= kOutcomesBytes) close_outcomes();
+  if (!condition.tag) sendable_.append(answer);
+}
+
+void AnswerQueue::send(const Condition& condition, const Error& error) {
+  send(condition, Reply(condition.tag ? Protocol::flat : Protocol::resp2).refuse(error).bytes());
+}
+
+void AnswerQueue::close_outcomes() {
+  if (!outcomes_.empty()) sendable_.append(Reply().text(std::exchange(outcomes_, {})).bytes());
+}
+
 void AnswerQueue::push(std::string_view answer, const Condition& condition,
                        std::string_view request) {
-  if (held_.empty() && condition.is_immediate()) return sendable_.append(answer);
+  if (held_.empty() && condition.is_immediate()) return send(condition, answer);
   held_.push_back({condition, answer.size()});
   held_bytes_.append(answer);
   if (condition.repeat.until_ms == 0) return;
@@ -127,6 +142,13 @@ void AnswerQueue::forbid_repeats() {
 
 bool AnswerQueue::settle(const Watermarks& watermarks, uint64_t now_ms,
                          const WaitObserver& observer) {
+  const bool is_kept = release(watermarks, now_ms, observer);
+  close_outcomes();
+  return is_kept;
+}
+
+bool AnswerQueue::release(const Watermarks& watermarks, uint64_t now_ms,
+                          const WaitObserver& observer) {
   int64_t observed = 0;
   for (; !held_.empty(); held_.pop_front()) {
     auto& [condition, bytes, late, request_bytes, is_void] = held_.front();
@@ -139,9 +161,9 @@ bool AnswerQueue::settle(const Watermarks& watermarks, uint64_t now_ms,
         break;
     }
     if (is_met(condition, watermarks)) {
-      sendable_.append(late.empty() ? held_bytes_.view().substr(0, bytes) : late);
+      send(condition, late.empty() ? held_bytes_.view().substr(0, bytes) : late);
     } else if (needs_other_leader(condition, watermarks)) {
-      sendable_.append("-CLUSTERDOWN not_leader retry=now - this host is no longer the leader\r\n");
+      send(condition, cluster_down("not_leader retry=now - this host is no longer the leader"));
     } else if (!is_hopeless(condition, watermarks) && now_ms < condition.deadline_ms) {
       break;
     } else if (watermarks.are_replicated && condition.effect == Effect::changes_leases) {
@@ -150,8 +172,7 @@ bool AnswerQueue::settle(const Watermarks& watermarks, uint64_t now_ms,
       requests_ = {};
       return false;
     } else {
-      const Error loss = explain_loss(condition, watermarks);
-      sendable_.append(Reply().error(error_line(loss)).bytes());
+      send(condition, explain_loss(condition, watermarks));
     }
     const int64_t began_ns = condition.began_ns;
     if (observer && began_ns != 0 && std::exchange(observed, began_ns) != began_ns)
@@ -164,7 +185,7 @@ bool AnswerQueue::settle(const Watermarks& watermarks, uint64_t now_ms,
 
 size_t AnswerQueue::memory_bytes() const {
   return held_.size() * sizeof(Held) + held_bytes_.memory_bytes() + sendable_.memory_bytes() +
-         requests_.memory_bytes();
+         requests_.memory_bytes() + outcomes_.size();
 }
 
 void AnswerQueue::Bytes::append_slow(std::string_view bytes) {

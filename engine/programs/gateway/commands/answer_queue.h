@@ -56,6 +56,7 @@ struct Condition {
   bool is_lasting = false;             // once durable, the answer holds even without its round
   int64_t began_ns = 0;                // when the request was run, if its wait is to be measured
   RetryWindow repeat{};
+  std::optional<uint64_t> tag{};  // of a flat request
 
   bool is_immediate() const { return level == Level::memory && !promise && round == 0; }
 };
@@ -105,7 +106,7 @@ class AnswerQueue {
   void note_sent(size_t bytes) { sendable_.drop(bytes); }
   // Returns the condition of the first answer that is held back, or null.
   const Condition* awaited() const { return held_.empty() ? nullptr : &held_.front().condition; }
-  bool is_empty() const { return held_.empty() && sendable().empty(); }
+  bool is_empty() const { return held_.empty() && outcomes_.empty() && sendable().empty(); }
   // Returns what is allocated for the answers, which is more than their size.
   size_t memory_bytes() const;
 
@@ -149,9 +150,14 @@ class AnswerQueue {
   enum class Repeat { no, undecided, yes };
 
   Repeat judge_repeat(const Watermarks& watermarks, uint64_t now_ms);
+  bool release(const Watermarks& watermarks, uint64_t now_ms, const WaitObserver& observer);
+  void send(const Condition& condition, std::string_view answer);
+  void send(const Condition& condition, const Error& error);
+  void close_outcomes();
 
   std::deque<Held> held_;
   Bytes held_bytes_, sendable_;
+  std::string outcomes_;  // of flat requests, which follow `sendable_` as one bulk string
   Bytes requests_;
   bool must_repeat_ = false;
 };

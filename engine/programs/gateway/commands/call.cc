@@ -17,6 +17,9 @@ uint64_t Call::deadline_ms() const {
 
 Error Call::refuse_without_login(std::string_view line) {
   CASBOOK_ASSERT(!client.user);
+  if (!client.is_over_quota && flat)
+    return base::error_of(Code::no_permission,
+                          "the gateway requires a login. Put the password into REDISCLI_AUTH");
   if (!client.is_over_quota) return redis_error(line);
   client.is_closing = true;
   ++service.counters.connections_refused;
@@ -66,7 +69,8 @@ Result<void> Call::enter(Effect effect, bool needs_leader) {
                           current ? "" : base::cause_of(service.attached.error()));
   }
   if (client.pinned_incarnation != 0 && client.pinned_incarnation != service.make_pin(*current))
-    return redis_error("TRYAGAIN the book was restored or replaced after CASBOOK.IDENTITY PIN");
+    return redis_error("TRYAGAIN the book was restored or replaced after the login",
+                       Code::io_error);
   if (effect != Effect::reads && api::is_being_resized(current->core())) return Code::book_closed;
   if (!is_between_groups)
     if (auto member = check_membership(*this, effect == Effect::reads); !member) return member;

@@ -16,8 +16,10 @@ struct Call {
   Client& client;
   Words words;
   Reply& reply;
-  Worker* worker = nullptr;        // in a parallel phase
-  std::string_view routing_key{};  // whose slot MOVED names
+  Worker* worker = nullptr;                     // in a parallel phase
+  const FlatRequest* flat = nullptr;            // Its frame is the only word.
+  std::optional<service::Redirect> redirect{};  // what its error MOVED or ASK says
+  std::string_view routing_key{};               // whose slot MOVED names
   WaitPolicy wait_policy = client.wait_policy;
   // In a sharded deployment, set the request's slot, or else its group, before entering the book.
   std::optional<uint32_t> slot{}, group{};

@@ -5,6 +5,7 @@
 
 #include "api/forward/caller.h"
 #include "api/payment_search.h"
+#include "gateway/commands/flat_request.h"
 #include "gateway/commands/job_queue.h"
 #include "gateway/commands/sender_stamps.h"
 #include "gateway/keys/key_form.h"
@@ -70,16 +71,17 @@ struct Client {
   bool is_over_quota = false;        // its implicit user had no connection left
   bool has_read_slot_map = false;    // so it follows MOVED
   bool has_left = false;             // it has closed its side of the connection
-  bool is_tagged = false;            // it stands for one request of CASBOOK.ASYNC
+  bool is_tagged = false;            // it stands for one detached request
+  bool has_sent_batch = false;
   Transaction transaction{};
   uint32_t database = 0;
-  uint64_t pinned_incarnation = 0;                // by CASBOOK.IDENTITY PIN
+  uint64_t pinned_incarnation = 0;                // by Identify
   std::set<std::string, std::less<>> channels{};  // set by Channels
   std::set<std::string, std::less<>> patterns{};  // set by Channels
   std::function<void(std::string_view message)> deliver{};
   std::function<void()> wake{};  // runs its postponed request in this or the next loop turn
-  std::function<Result<void>(uint64_t tag, Words words)> add_tagged{};
-  std::function<bool(uint64_t tag)> cancel_tagged{};
+  std::function<Result<void>(const FlatRequest& request, size_t bytes)> add_tagged{};
+  std::function<void(uint64_t tag)> cancel_tagged{};
   std::shared_ptr<SenderStamps> stamps{};  // Its forwarded calls may outlast the connection.
   // When an outage began to hold up the requests that it has sent. They share one timeout.
   std::optional<uint64_t> held_up_since_ms{};

@@ -33,7 +33,7 @@ Commands all_commands() {
           cluster_commands(),      group_commands(),        account_commands(),
           hold_reading_commands(), book_reading_commands(), listing_commands(),
           search_commands(),       id_commands(),           file_commands(),
-          attempt_commands()})
+          flat_commands()})
       joined.insert(joined.end(), part.begin(), part.end());
     return joined;
   }();

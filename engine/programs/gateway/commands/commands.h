@@ -48,7 +48,7 @@ Commands typed_commands();
 Commands channel_commands();
 Commands step_commands();
 Commands payment_commands();
-Commands attempt_commands();
+Commands flat_commands();
 Commands batch_commands();
 Commands account_commands();
 Commands hold_reading_commands();
@@ -73,6 +73,8 @@ const Command* find_command(std::string_view name);
 // Finds a request's command and checks its arity. Precondition: `words` is not empty.
 Result<const Command*> resolve_command(Words words);
 
+// Does the same for a flat request, and gives the call the options of its head.
+Result<const Command*> resolve_flat(Call& call);
 // Returns whether the second word is `name`, and the request has that arity.
 bool is_subcommand(Words words, std::string_view name, int arity);
 Error unknown_subcommand(Words words);

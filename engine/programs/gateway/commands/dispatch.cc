@@ -96,22 +96,31 @@ bool is_wait_measured(const Command& command, const Condition& condition) {
 
 void write_refusal(Call& call, const Error& error) {
   call.reply.clear();
-  call.reply.error(error_line(error));
+  call.reply.refuse(error, call.redirect);
   ++call.counters().errors;
 }
 
 }  // namespace
 
-std::optional<Condition> dispatch(Service& service, Client& client, Words words, Reply& reply,
-                                  Worker* worker) {
+std::optional<Condition> dispatch(Service& service, Client& client, Words words,
+                                  const FlatRequest* flat, Reply& reply, Worker* worker) {
   CASBOOK_ASSERT(worker ? worker->file != nullptr : !service.is_in_parallel_phase);
   reply.clear();
-  reply.set_protocol(client.protocol);
+  reply.set_protocol(flat ? Protocol::flat : client.protocol);
   client.awaited.reset();
   client.retry_ms.reset();
   client.is_asleep = false;
-  Call call{service, client, words, reply, worker};
-  const auto command = resolve_command(words);
+  Call call{service, client, words, reply, worker, flat};
+  auto command = flat ? resolve_flat(call) : resolve_command(words);
+  std::vector<std::string_view> text;
+  if (const auto* const family = flat ? std::get_if<service::CommandRequest>(&flat->body) : nullptr)
+    if (const auto* const inner = std::get_if<service::TextCommand>(family);
+        inner && command && !inner->words.empty() && !flat->head.is_detached) {
+      text.assign(inner->words.begin(), inner->words.end());
+      call.words = text;
+      reply.set_protocol(Protocol::text_in_flat);
+      command = resolve_command(text);
+    }
   if (worker && !(command && (*command)->is(kParallel))) return std::nullopt;
   auto outcome = command ? run_command(call, **command) : command.error();
   if (!outcome && !call.is_postponed) outcome = handle_failure(call, outcome.error());
@@ -125,13 +134,15 @@ std::optional<Condition> dispatch(Service& service, Client& client, Words words,
                              call.deadline_ms()};
   client.forget_request();
   client.is_asking = command && (*command)->is(kAsks);
-  call.counters().requests += !client.is_tagged;  // Its CASBOOK.ASYNC has been counted.
+  call.counters().requests += !client.is_tagged;  // It was counted when it was detached.
   if (!outcome) write_refusal(call, outcome.error());
   if (Transaction& transaction = client.transaction; transaction.is_open) {
     transaction.is_aborted |= !outcome;
     if (command && (*command)->is(kEndsTransaction)) transaction = {};
   }
   Condition condition = condition_of(call);
+  const bool is_answered_here = flat && (!flat->head.is_detached || client.is_tagged || !outcome);
+  if (is_answered_here) condition.tag = flat->head.tag;
   if (command && is_wait_measured(**command, condition)) {
     if (client.waits_began_ns == 0) client.waits_began_ns = base::monotonic_ns();
     condition.began_ns = client.waits_began_ns;

@@ -8,8 +8,8 @@ namespace casbook::gateway {
 // Leaves the answer in `reply`. Returns nothing if the request is postponed: it has changed
 // nothing, and is to be dispatched again before any later one of this client. `worker` is null
 // outside a parallel phase. Precondition with a worker: client.can_run_in_parallel().
-std::optional<Condition> dispatch(Service& service, Client& client, Words words, Reply& reply,
-                                  Worker* worker = nullptr);
+std::optional<Condition> dispatch(Service& service, Client& client, Words words,
+                                  const FlatRequest* flat, Reply& reply, Worker* worker = nullptr);
 
 // Returns when to try a postponed request again. The pause grows with its age.
 inline uint64_t schedule_retry(uint64_t began_ms, uint64_t now_ms) {

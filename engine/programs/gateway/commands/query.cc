@@ -49,7 +49,12 @@ Result<void> take_text_cursor(Query& into, Words values) {
 
 Result<void> begin_reading(Query& query, std::span<const Option<Query>> options) {
   Call& call = query.call;
-  if (auto parsed = parse_options(call.words.subspan(2), options, query); !parsed) return parsed;
+  const auto parsed = parse_options(call.words.subspan(2), options, query);
+  return parsed ? enter_reading(query) : parsed;
+}
+
+Result<void> enter_reading(Query& query) {
+  Call& call = query.call;
   if (!call.user().has(Right::read)) return call.user().lacks(Right::read);
   if (!query.is_here)
     if (auto routed = route_by(call, query.account); !routed) return routed;
@@ -66,13 +71,17 @@ Result<void> begin_reading(Query& query, std::span<const Option<Query>> options)
 }
 
 Result<AccountInfo> begin_reading_account(Query& query, std::span<const Option<Query>> options) {
-  Call& call = query.call;
-  AccountId& id = query.account.emplace();
-  if (auto parsed = parse_id("account", call.words[1], id); !parsed) return parsed.error();
-  if (auto begun = begin_reading(query, options); !begun) return begun.error();
-  auto account = find_account(call, id, Right::read);
+  if (auto parsed = parse_account_query(query, options); !parsed) return parsed.error();
+  if (auto entered = enter_reading(query); !entered) return entered.error();
+  auto account = find_account(query.call, *query.account, Right::read);
   if (!account) return doubt_absence(query, account.error());
   return account;
+}
+
+Result<void> parse_account_query(Query& query, std::span<const Option<Query>> options) {
+  const Words words = query.call.words;
+  const auto parsed = parse_id("account", words[1], query.account.emplace());
+  return parsed ? parse_options(words.subspan(2), options, query) : parsed;
 }
 
 Error doubt_absence(const Query& query, const Error& error) {

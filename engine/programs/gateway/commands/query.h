@@ -24,6 +24,12 @@ struct Query {
   bool wants_details = false;
   std::optional<PaymentId> payment{};
   std::optional<std::string_view> text_cursor{};
+
+  // A request names `account` as its payer, which is empty or valid.
+  std::string payer() const { return account ? account->value.text() : ""; }
+  void set_payer(const std::string& id) {
+    if (!id.empty()) account = *AccountId::parse(id);
+  }
 };
 
 Result<void> take_after(Query& into, Words values);
@@ -51,10 +57,14 @@ constexpr Option<Query> kTextCursorOption{"cursor", 1, take_text_cursor};
 constexpr Option<Query> kFromOption{"from", 1, take_from};
 constexpr Option<Query> kToOption{"to", 1, take_to};
 
+// Enters the book that has `query.account`, if the user may read anything.
+Result<void> enter_reading(Query& query);
 // Parses the options of "COMMAND name options", and enters the book that has `query.account`.
 Result<void> begin_reading(Query& query, std::span<const Option<Query>> options);
 // Does the same where the name is an account's, and returns the account if the user may read it.
 Result<AccountInfo> begin_reading_account(Query& query, std::span<const Option<Query>> options);
+// Parses "COMMAND account options" into the query, without entering the book.
+Result<void> parse_account_query(Query& query, std::span<const Option<Query>> options);
 // Applies api::doubt_absence() to the error of a read that may be stale.
 Error doubt_absence(const Query& query, const Error& error);
 // Parses the options from the word `first_option` on, and enters the receiving group's book.

@@ -36,8 +36,9 @@ Result<GroupReport> report_in_group(const GroupSearch& groups, const Book& book,
 // Returns whether the functions below apply. A transit account belongs to one book.
 bool may_have_moved(const Call& call, const AccountInfo& account);
 
-// These write the replies of CASBOOK.STATEMENT, .MOVEMENTS and .BALANCESAT with TO.
-Result<void> write_group_statement(const Query& query, const AccountInfo& account);
+Result<client::PaymentPage> read_group_statement(const Query& query, const AccountInfo& account);
+// These write the replies of CASBOOK.MOVEMENTS and .BALANCESAT with TO.
+
 Result<void> write_group_movements(const Query& query, const AccountInfo& account);
 Result<void> write_group_balance(const Query& query, const AccountInfo& account);
 

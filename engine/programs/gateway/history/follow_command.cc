@@ -2,6 +2,8 @@
 //
 // The client keeps the cursor, and the gateway keeps nothing between two requests. So any host can
 // continue after a failover, and a client that is slow holds back neither memory nor records.
+#include "client/calls/answer_views.h"
+#include "gateway/commands/handlers.h"
 #include "gateway/commands/options.h"
 #include "gateway/history/payment_reply.h"
 #include "gateway/history/payment_scan.h"
@@ -9,6 +11,8 @@
 #include "gateway/payments/lookups.h"
 #include "history/timeline.h"
 #include "log/log_reader.h"
+#include "service/execute/payment_views.h"
+#include "service/requests/validation.h"
 
 namespace casbook::gateway {
 
@@ -51,20 +55,16 @@ Result<void> take_following_wait(FollowRequest& into, Words values) {
   return parse_wait(values[0], into.wait);
 }
 
-Result<void> write_followed_page(Call& call, const ScannedPayments& page) {
-  const auto& [payments, lines, next] = page;
-  const api::Core& core = call.file->core();
+Result<void> write_followed_page(Call& call, const ScannedPayments& found) {
+  auto page = service::view_scanned(call.file->core(), found);
+  if (!page) return page.error();
   const auto staleness = call.file->book().staleness();
-  const std::string cursor = api::format_follow_cursor(core.store, next);
-  Reply& reply = call.reply.map(2 + staleness.has_value());
-  reply.text("next").text(cursor).text("payments").array(payments.size());
-  for (const api::ScannedPayment& scanned : payments) {
-    const PaymentInfo& payment = scanned.payment;
-    PaymentForm form{.item = scanned.item};
-    for (const auto& [index, line] : scanned.lines)
-      form.followed[index] = &lines.at(index).at(line);
-    if (auto written = write_payment(call, payment, form); !written) return written;
-  }
+  Reply& reply = call.reply;
+  if (reply.is_flat() && staleness && page->payments.empty())
+    return error_to_retry(Code::not_leader, client::host_is_stale().detail);
+  if (reply.is_flat()) return answered(reply.answer(*page));
+  reply.map(2 + staleness.has_value()).text("next").text(page->next).text("payments");
+  write_payments(reply, std::move(page->payments), PaymentForm::event);
   if (staleness) reply.text("stale_ms").integer(staleness->count());
   return {};
 }
@@ -85,10 +85,7 @@ void subscribe(const FollowRequest& following) {
 Result<void> check_followed_accounts(const FollowRequest& following) {
   for (const AccountId& id : following.accounts) {
     const auto account = find_account(following.call, id, Right::read);
-    if (account) continue;
-    const auto route = following.call.file->book().route(id);
-    if (account.error().code != Code::account_missing || !route || route->is_here)
-      return account.error();
+    if (!account && account.error().code != Code::slot_moved) return account.error();
   }
   return {};
 }
@@ -126,14 +123,8 @@ Result<void> look_for_payments(FollowRequest& following) {
   return write_followed_page(call, *found);
 }
 
-Result<void> run_follow(Call& call) {
-  static constexpr Option<FollowRequest> kOptions[] = {{"account", 1, take_followed_account, true},
-                                                       {"count", 1, take_followed_count},
-                                                       {"wait", 1, take_following_wait}};
-  FollowRequest following{call};
-  if (auto parsed = parse_cursor(call.words[1], following); !parsed) return parsed;
-  if (auto parsed = parse_options(call.words.subspan(2), kOptions, following); !parsed)
-    return parsed;
+Result<void> follow(FollowRequest& following) {
+  Call& call = following.call;
   if (!call.user().has(Right::read)) return call.user().lacks(Right::read);
   // It shows only what is settled, so its reply has nothing to wait for.
   call.wait_policy.level = Level::memory;
@@ -151,9 +142,28 @@ Result<void> run_follow(Call& call) {
   return base::error_of(Code::wait_timeout, "this host has not reached the cursor yet");
 }
 
+Result<void> run_follow(Call& call) {
+  static constexpr Option<FollowRequest> kOptions[] = {{"account", 1, take_followed_account, true},
+                                                       {"count", 1, take_followed_count},
+                                                       {"wait", 1, take_following_wait}};
+  FollowRequest following{call};
+  if (auto parsed = parse_cursor(call.words[1], following); !parsed) return parsed;
+  if (auto parsed = parse_options(call.words.subspan(2), kOptions, following); !parsed)
+    return parsed;
+  return follow(following);
+}
+
 constexpr Command kFollowCommands[] = {{"casbook.follow", -2, run_follow}};
 
 }  // namespace
+
+Result<void> run_request(Call& call, const client::FollowPayments& request) {
+  FollowRequest following{.call = call, .count = request.count, .wait = request.wait};
+  for (const std::string& id : request.accounts)
+    following.accounts.push_back(client::checked_account(id));
+  const auto parsed = parse_cursor(request.cursor, following);
+  return parsed ? follow(following) : parsed;
+}
 
 Commands follow_commands() { return kFollowCommands; }
 

@@ -4,6 +4,8 @@
 #include "gateway/history/payment_reply.h"
 #include "gateway/payments/group_search.h"
 #include "protocol/statement_search.h"
+#include "service/execute/payment_views.h"
+#include "service/execute/reads.h"
 
 namespace casbook::gateway {
 
@@ -98,16 +100,17 @@ bool may_have_moved(const Call& call, const AccountInfo& account) {
   return call.slot && !call.file->core().tables.is_transit(account.account.index);
 }
 
-Result<void> write_group_statement(const Query& query, const AccountInfo& account) {
-  const auto page = read_group_page(query, account, false);
-  if (!page) return page.error();
-  query.call.reply.map(2).text("next").position(pack_group_cursor(page->next));
-  query.call.reply.text("payments").array(page->lines.size());
-  for (const auto& [past, effect] : page->lines) {
-    const PaymentForm form{.line = &effect, .scale = account.scale, .past = &past};
-    if (auto written = write_payment(query.call, effect.payment, form); !written) return written;
+Result<client::PaymentPage> read_group_statement(const Query& query, const AccountInfo& account) {
+  const auto found = read_group_page(query, account, false);
+  if (!found) return found.error();
+  client::PaymentPage page{.next = service::format_page_cursor(pack_group_cursor(found->next))};
+  for (const auto& [past, line] : found->lines) {
+    auto payment = view_payment(query.call, line.payment, &past);
+    if (!payment) return payment.error();
+    payment->effects.push_back(service::view_effect(account.id.value.text(), account.scale, line));
+    page.payments.push_back(std::move(*payment));
   }
-  return {};
+  return page;
 }
 
 Result<void> write_group_movements(const Query& query, const AccountInfo& account) {

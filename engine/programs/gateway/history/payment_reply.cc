@@ -2,6 +2,8 @@
 
 #include "gateway/commands/commands.h"
 #include "gateway/payments/lookups.h"
+#include "service/execute/payment_views.h"
+#include "service/execute/printable.h"
 #include "service/requests/request_fields.h"
 
 namespace casbook::gateway {
@@ -9,15 +11,49 @@ namespace casbook::gateway {
 namespace {
 
 // A statement has the released fields in their places, so the later ones are written apart.
-void write_changes(Reply& reply, const HistoryLine& line, uint32_t scale) {
-  reply.text("change").text(format_amount(line.change, scale));
-  reply.text("held_change").text(format_amount(line.held_change, scale));
-  reply.text("available").text(format_amount(line.available_after, scale));
+void write_changes(Reply& reply, const client::Effect& effect) {
+  reply.text("change").text(format_amount(effect.change, effect.scale));
+  reply.text("held_change").text(format_amount(effect.held_change, effect.scale));
+  reply.text("available").text(format_amount(effect.available, effect.scale));
 }
 
-void write_amount_and_held(Reply& reply, const HistoryLine& line, uint32_t scale) {
-  reply.text("amount").text(format_sum(Sum{line.change} + line.held_change, scale)).text("held");
-  line.held_after ? reply.text(format_amount(*line.held_after, scale)) : reply.nil();
+void write_amount_and_held(Reply& reply, const client::Effect& effect) {
+  reply.text("amount").text(format_sum(Sum{effect.change} + effect.held_change, effect.scale));
+  reply.text("held");
+  effect.held ? reply.text(format_amount(*effect.held, effect.scale)) : reply.nil();
+}
+
+void write_postings(Reply& reply, const client::PaymentView& payment) {
+  reply.text("postings").array(payment.postings.size());
+  for (const client::PostingView& posting : payment.postings) {
+    reply.array(4).text(side_name(posting.side)).text(posting.account);
+    reply.text(format_amount(posting.amount, posting.scale)).text(posting.ledger);
+  }
+}
+
+void write_record(Reply& reply, const client::PaymentView& payment, PaymentForm form) {
+  const bool is_line = form == PaymentForm::line;
+  reply.text("kind").text(payment_kind_name(payment.kind)).text("related").text(payment.related);
+  reply.text("code").integer(payment.code).text("reference").text(payment.reference);
+  is_line ? write_changes(reply, payment.effects.at(0)) : write_postings(reply, payment);
+  if (form == PaymentForm::with_refunded) write_refunded(reply.text("refunded"), payment);
+  reply.text("user_data").array(payment.user_data.size());
+  for (const uint64_t word : payment.user_data) reply.text(std::to_string(word));
+  reply.text("user").text(payment.user);
+  if (payment.counterparty_group != 0) {
+    reply.text("counterparty").text(payment.counterparty);
+    reply.text("counterparty_group").integer(payment.counterparty_group);
+  }
+  if (is_line) {
+    write_amount_and_held(reply, payment.effects.at(0));
+    write_postings(reply, payment);
+  }
+  if (form != PaymentForm::event) return;
+  reply.text("item").integer(payment.item).text("accounts").map(payment.effects.size());
+  for (const client::Effect& effect : payment.effects) {
+    write_changes(reply.text(effect.account).map(5), effect);
+    write_amount_and_held(reply, effect);
+  }
 }
 
 Result<AccountInfo> describe_party(const Call& call, Account account,
@@ -30,82 +66,6 @@ Result<AccountInfo> describe_party(const Call& call, Account account,
 bool may_read_party(const Call& call, const Result<AccountInfo>& account) {
   return account && call.user().has_over_account(Right::read, account->ledger, account->id);
 }
-
-struct PaymentWriter {
-  Reply& reply;
-  const PaymentInfo& payment;
-  std::map<uint32_t, AccountInfo> accounts{};
-  bool is_escaped = false;
-
-  Reply& text(std::string_view bytes) {
-    return is_escaped ? reply.text(as_utf8(bytes)) : reply.text(bytes);
-  }
-
-  bool is_all_utf8() const {
-    const auto is_sound = [](const auto& id) { return base::is_utf8(id.value.text()); };
-    return base::is_utf8(payment.reference()) && is_sound(payment.id) &&
-           is_sound(payment.related) && is_sound(payment.counterparty.account) &&
-           std::ranges::all_of(payment.remote_accounts,
-                               [](const auto& id) { return base::is_utf8(id.data()); }) &&
-           std::ranges::all_of(accounts, [&](const auto& one) { return is_sound(one.second.id); });
-  }
-
-  void write_postings() {
-    reply.text("postings").array(payment.posting_count);
-    for (const Posting& posting : book::postings_of(payment)) {
-      const AccountInfo& account = accounts[posting.account.index];
-      reply.array(4).text(side_name(posting.side));
-      text(book::name_party(payment, &posting - payment.postings.data(), account.id.value.text()))
-          .text(format_amount(posting.amount, account.scale))
-          .text(account.ledger);
-    }
-  }
-
-  Result<void> read_accounts(const Call& call, const PaymentForm& form) {
-    for (const Posting& posting : book::postings_of(payment)) {
-      const auto account = describe_party(call, posting.account, form.past);
-      if (!account) return account.error();
-      accounts.emplace(posting.account.index, *account);
-    }
-    return {};
-  }
-
-  void write_refunded(const std::optional<book::Refunded>& sums) {
-    sums ? reply.array(payment.posting_count) : reply.nil();
-    for (size_t i = 0; sums && i < payment.posting_count; ++i)
-      reply.text(format_amount((*sums)[i], accounts[payment.postings[i].account.index].scale));
-  }
-
-  void write_record(const PaymentForm& form) {
-    reply.text("kind").text(payment_kind_name(payment.kind)).text("related");
-    text(payment.related.value.text()).text("code").integer(payment.code).text("reference");
-    text(payment.reference());
-    form.line ? write_changes(reply, *form.line, form.scale) : write_postings();
-    if (form.wants_refunded) {
-      reply.text("refunded");
-      write_refunded(form.refunded);
-    }
-    reply.text("user_data").array(payment.user_data.size());
-    for (const uint64_t word : payment.user_data) reply.text(std::to_string(word));
-    reply.text("user").text(payment.user());
-    if (payment.counterparty.group != 0) {
-      reply.text("counterparty");
-      text(payment.counterparty.account.value.text())
-          .text("counterparty_group")
-          .integer(payment.counterparty.group);
-    }
-    if (form.line) {
-      write_amount_and_held(reply, *form.line, form.scale);
-      write_postings();
-    }
-    if (form.item)
-      reply.text("item").integer(*form.item).text("accounts").map(form.followed.size());
-    for (const auto& [index, line] : form.followed) {
-      write_changes(text(accounts[index].id.value.text()).map(5), *line, accounts[index].scale);
-      write_amount_and_held(reply, *line, accounts[index].scale);
-    }
-  }
-};
 
 // Amounts have the scale of the hold's account, or else of the first posting's.
 Result<void> write_terms(Call& call, const PaymentInfo& payment,
@@ -134,28 +94,43 @@ Result<void> write_terms(Call& call, const PaymentInfo& payment,
 
 }  // namespace
 
-Result<void> write_payment(Call& call, const PaymentInfo& payment, const PaymentForm& form) {
-  PaymentWriter writer{call.reply, payment};
-  if (auto read = writer.read_accounts(call, form); !read) return read;
-  writer.is_escaped = !form.keeps_bytes && !writer.is_all_utf8();
-  const uint32_t of_record = 7 + (form.line ? 5 : 0) + (form.item ? 2 : 0) + form.wants_refunded +
-                             (payment.counterparty.group != 0 ? 2 : 0);
-  Reply& reply =
-      call.reply.map(4 + (payment.record_held ? of_record : 0) + writer.is_escaped).text("id");
-  writer.text(payment.id.value.text());
-  reply.text("outcome").text(payment.executed ? "executed" : code_name(payment.refusal));
-  reply.text("position").position(payment.position);
-  reply.text("time_ms").integer(payment.time_ms);
-  if (payment.record_held) writer.write_record(form);
-  if (writer.is_escaped) reply.text("escaped").integer(1);
-  return {};
+Result<client::PaymentView> view_payment(const Call& call, const PaymentInfo& payment,
+                                         const sharding::PastPayment* past) {
+  if (!past) return service::PaymentViewer(call.file->core()).view(payment);
+  client::PaymentView view = service::view_head(payment);
+  for (const Posting& posting : book::postings_of(payment)) {
+    const sharding::PastPayment::Line& line = past->lines.at(posting.account.index);
+    view.postings.push_back({posting.side,
+                             book::name_party(payment, view.postings.size(), line.account.text()),
+                             line.ledger, line.scale, posting.amount});
+  }
+  return view;
 }
 
-Result<void> write_refunded(Call& call, const PaymentInfo& payment, const PaymentForm& form) {
-  PaymentWriter writer{call.reply, payment};
-  auto read = writer.read_accounts(call, form);
-  if (read) writer.write_refunded(form.refunded);
-  return read;
+void write_payment(Reply& reply, client::PaymentView payment, PaymentForm form) {
+  using enum PaymentForm;
+  const bool is_escaped = form != unescaped && service::escape_together(payment);
+  const bool has_record = !payment.postings.empty();
+  const uint32_t of_record = 7 + (form == line ? 5 : 0) + (form == event ? 2 : 0) +
+                             (form == with_refunded) + (payment.counterparty_group != 0 ? 2 : 0);
+  reply.map(4 + (has_record ? of_record : 0) + is_escaped).text("id").text(payment.id);
+  reply.text("outcome").text(payment.refusal ? code_name(*payment.refusal) : "executed");
+  reply.text("position").position(payment.position);
+  reply.text("time_ms").integer(payment.time_ms);
+  if (has_record) write_record(reply, payment, form);
+  if (is_escaped) reply.text("escaped").integer(1);
+}
+
+void write_payments(Reply& reply, std::vector<client::PaymentView> payments, PaymentForm form) {
+  reply.array(payments.size());
+  for (client::PaymentView& payment : payments) write_payment(reply, std::move(payment), form);
+}
+
+void write_refunded(Reply& reply, const client::PaymentView& payment) {
+  if (!payment.postings.empty() && !payment.postings[0].refunded) return void(reply.nil());
+  reply.array(payment.postings.size());
+  for (const client::PostingView& posting : payment.postings)
+    reply.text(format_amount(posting.refunded.value_or(0), posting.scale));
 }
 
 Result<void> write_payment_details(Call& call, const PaymentInfo& payment,
@@ -165,8 +140,9 @@ Result<void> write_payment_details(Call& call, const PaymentInfo& payment,
       std::ranges::count_if(service::request_fields(), &service::RequestField::reply_name);
   const bool is_across = payment.counterparty.group != 0;
   Reply& reply = call.reply.map(7 + is_across + static_cast<uint32_t>(flags)).text("payment");
-  if (auto written = write_payment(call, payment, {.keeps_bytes = true, .past = past}); !written)
-    return written;
+  auto view = view_payment(call, payment, past);
+  if (!view) return view.error();
+  write_payment(reply, std::move(*view), PaymentForm::unescaped);
   reply.text("linked").integer(payment.linked);
   reply.text("ttl_ms").integer(payment.ttl == kHoldForever ? -1 : payment.ttl.count());
   reply.text("available").array(payment.posting_count);

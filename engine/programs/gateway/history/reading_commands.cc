@@ -1,6 +1,8 @@
 // CASBOOK.BALANCE, .HISTORY, .PAYMENT and .WAIT; CASBOOK.LEVEL.
 #include "api/book_impl.h"
+#include "api/refusal.h"
 #include "gateway/cluster/routing.h"
+#include "gateway/commands/handlers.h"
 #include "gateway/commands/options.h"
 #include "gateway/commands/query.h"
 #include "gateway/history/cross_group_reads.h"
@@ -10,7 +12,9 @@
 #include "gateway/payments/visibility.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
+#include "service/execute/payment_views.h"
 #include "service/history/account_history.h"
+#include "service/requests/validation.h"
 
 namespace casbook::gateway {
 
@@ -64,14 +68,6 @@ Result<void> run_balance(Call& call) {
   return {};
 }
 
-Result<void> write_lines(Call& call, std::span<const HistoryLine> lines, uint32_t scale) {
-  call.reply.array(lines.size());
-  for (const HistoryLine& line : lines)
-    if (auto written = write_payment(call, line.payment, {.line = &line, .scale = scale}); !written)
-      return written;
-  return {};
-}
-
 // May read the disk, so it runs as a job. The reply has no place for a warning, so a gap fails.
 Result<std::vector<HistoryLine>> read_history_page(const Book& book, Account account,
                                                    Position since, uint32_t count) {
@@ -120,33 +116,24 @@ Result<void> run_history(Call& call) {
                    [book = call.file->share_book(), of = account->account,
                     since = query.since.value_or(Position{}),
                     count = query.count] { return read_history_page(*book, of, since, count); });
-  if (!lines) return lines.error();
-  return write_lines(call, *lines, account->scale);
+  auto payments =
+      lines ? service::view_lines(call.file->core(), account->account, *lines) : lines.error();
+  if (!payments) return payments.error();
+  write_payments(call.reply, std::move(*payments), PaymentForm::line);
+  return {};
 }
 
 Result<void> run_statement(Call& call) {
   Query query{call};
-  const auto account = begin_reading_account(query, kStatementOptions);
-  if (!account) return account.error();
-  if (may_have_moved(call, *account)) return write_group_statement(query, *account);
-  if (query.text_cursor)
-    if (auto parsed = parse_position("CURSOR", *query.text_cursor, query.since); !parsed)
-      return parsed;
-  const StatementOptions options{.from_ms = query.from_ms,
-                                 .to_ms = query.to_ms,
-                                 .newest_first = query.is_newest_first,
-                                 .cursor = query.since.value_or(Position{}),
-                                 .count_max = query.count,
-                                 .timeout = call.wait_policy.timeout};
-  // In the journal's queue, it would delay old refunds and the payments behind them.
-  const auto page =
-      call.offload(call.service.statement_jobs, std::to_string(call.service.file_number),
-                   [book = call.file->share_book(), of = account->account, options] {
-                     return book->statement(of, options);
-                   });
+  if (auto parsed = parse_account_query(query, kStatementOptions); !parsed) return parsed;
+  auto page = read(query, client::ReadStatement{std::string(call.words[1]),
+                                                std::string(query.text_cursor.value_or("")),
+                                                query.count, query.from_ms.value_or(0),
+                                                query.to_ms.value_or(0), query.is_newest_first});
   if (!page) return page.error();
-  call.reply.map(2).text("next").position(page->next).text("payments");
-  return write_lines(call, page->lines, account->scale);
+  call.reply.map(2).text("next").position(client::checked_cursor(page->next)).text("payments");
+  write_payments(call.reply, std::move(page->payments), PaymentForm::line);
+  return {};
 }
 
 // Asks other groups only for what this book lacks.
@@ -157,6 +144,7 @@ Result<GroupReport> complete_payment(const Query& query, const api::FoundPayment
   if (has_record && query.wants_refunded) {
     const auto own = call.file->book().refunded(found.payment);
     if (own) return GroupReport{{found, {}, *own}};
+    if (!call.slot && api::lacks_sums(own.error())) return GroupReport{report};
     if (own.error().code != Code::slot_moved) return own.error();
   } else if (has_record || !call.slot || slots_of(call.service)->state(*call.slot).epoch == 0) {
     return GroupReport{report};
@@ -168,12 +156,12 @@ Result<GroupReport> complete_payment(const Query& query, const api::FoundPayment
       });
 }
 
-Result<void> run_payment(Call& call) {
-  Query query{call};
-  PaymentId id;
-  if (auto parsed = parse_id("payment id", call.words[1], id); !parsed) return parsed;
-  if (auto begun = begin_reading(query, kPaymentOptions); !begun) return begun;
-  const auto found = find_payment(call, {id, query.position, !query.position});
+// If it `searches_history`, it also finds an ID that a book outside a sharded deployment has lost.
+Result<client::PaymentView> read_payment(Query& query, const PaymentId& id, bool searches_history) {
+  Call& call = query.call;
+  if (auto entered = enter_reading(query); !entered) return entered.error();
+  const bool is_recent = !query.position && (!searches_history || call.slot);
+  const auto found = find_payment(call, {id, query.position, is_recent});
   if (!found) return doubt_absence(query, found.error());
   const auto whole = complete_payment(query, *found);
   if (!whole) return whole.error();
@@ -183,10 +171,22 @@ Result<void> run_payment(Call& call) {
   const bool is_own = !payment.record_held && call.slot && query.account &&
                       find_account(call, *query.account, Right::read);
   if (!is_own && !whole->is_readable_in(call)) return call.user().lacks(Right::read);
-  return write_payment(call, payment,
-                       {.wants_refunded = query.wants_refunded,
-                        .refunded = whole->report.refunded,
-                        .past = whole->find_past()});
+  auto view = view_payment(call, payment, whole->find_past());
+  if (view) service::add_refunded(whole->report.refunded, *view);
+  return view;
+}
+
+Result<void> run_payment(Call& call) {
+  Query query{call};
+  PaymentId id;
+  if (auto parsed = parse_id("payment id", call.words[1], id); !parsed) return parsed;
+  if (auto parsed = parse_options(call.words.subspan(2), kPaymentOptions, query); !parsed)
+    return parsed;
+  auto payment = read_payment(query, id, false);
+  if (!payment) return payment.error();
+  write_payment(call.reply, std::move(*payment),
+                query.wants_refunded ? PaymentForm::with_refunded : PaymentForm::plain);
+  return {};
 }
 
 // Defaults to the best level, even if the connection has selected a lower one.
@@ -233,6 +233,33 @@ constexpr Command kReadingCommands[] = {
 };
 
 }  // namespace
+
+Result<client::PaymentView> read(Query& query, const client::FindPayment& request) {
+  query.set_payer(request.payer);
+  query.wants_refunded = true;
+  return read_payment(query, client::checked_payment(request.id), true);
+}
+
+Result<client::PaymentPage> read(Query& query, const client::ReadStatement& request) {
+  Call& call = query.call;
+  query.account = client::checked_account(request.account);
+  if (auto entered = enter_reading(query); !entered) return entered.error();
+  const auto account = find_account(call, *query.account, Right::read);
+  if (!account) return doubt_absence(query, account.error());
+  if (may_have_moved(call, *account)) {
+    if (request.from_ms != 0) query.from_ms = request.from_ms;
+    if (request.to_ms != 0) query.to_ms = request.to_ms;
+    query.text_cursor = request.cursor;
+    query.count = request.count;
+    query.is_newest_first = request.newest_first;
+    return read_group_statement(query, *account);
+  }
+  if (query.text_cursor)
+    if (auto parsed = parse_position("CURSOR", *query.text_cursor, query.since); !parsed)
+      return parsed.error();
+  // In the journal's queue, it would delay old refunds and the payments behind them.
+  return execute_as_job(call, call.service.statement_jobs, request);
+}
 
 Commands reading_commands() { return kReadingCommands; }
 

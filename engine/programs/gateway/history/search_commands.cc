@@ -7,6 +7,7 @@
 #include "gateway/payments/group_search.h"
 #include "gateway/payments/lookups.h"
 #include "gateway/payments/visibility.h"
+#include "service/execute/payment_views.h"
 #include "service/history/history_query.h"
 #include "service/history/payment_finder.h"
 
@@ -65,8 +66,10 @@ Result<void> run_find_payment(Call& call) {
   call.reply.text("record_missing")
       .text(found.record_error ? found.record_error->message() : "")
       .text("refunded");
-  const PaymentForm sums{.refunded = whole->report.refunded, .past = whole->find_past()};
-  if (auto written = write_refunded(call, found.payment, sums); !written) return written;
+  auto view = view_payment(call, found.payment, whole->find_past());
+  if (!view) return view.error();
+  service::add_refunded(whole->report.refunded, *view);
+  whole->report.refunded ? write_refunded(call.reply, *view) : void(call.reply.nil());
   call.reply.text("leases");
   write_readable_guards(call, whole->report);
   return {};

@@ -1,4 +1,6 @@
 #include "gateway/limits/admission.h"
+#include "book/pay/file_blocks.h"
+#include "service/requests/request_fields.h"
 
 namespace casbook::gateway {
 
@@ -8,6 +10,30 @@ constexpr uint64_t kRatePauseMsMax = 1000;  // so that a change of the user's ra
 // A request waits for one turn of the loop to be read, runs in the second, and is durable by the
 // end of the third. Connecting, logging in and reading a long pipeline take further turns.
 constexpr uint64_t kTurnsInTimeout = 8;
+
+// Returns how many requests this one counts as. A batch has four words for each payment.
+uint64_t weigh_request(const Call& call) {
+  if (call.reply.is_flat()) {
+    const auto* const list = call.flat->find<client::Linked>();
+    const auto* const of_command = std::get_if<service::CommandRequest>(&call.flat->body);
+    return std::max<uint64_t>(list         ? list->transfers.size()
+                              : of_command ? weigh(*of_command)
+                                           : 1,
+                              1);
+  }
+  const Words request = call.words;
+  const auto begins_payment = [](std::string_view word) {
+    return service::find_member_kind(word).has_value();
+  };
+  if (is_keyword(request[0], "casbook.paylinked"))
+    return std::max<uint64_t>(std::ranges::count_if(request, begins_payment), 1);
+  if (request.size() >= 4 && is_keyword(request[0], "casbook.filewrite"))
+    return 1 + std::min(request[3].size() / book::kFileBlockBytes, book::kFileBlocksInCallMax) /
+                   book::kFileBlocksInCommit;
+  if (request.size() < 4 || !is_keyword(request[0], "casbook.paybatch")) return 1;
+  return std::clamp<uint64_t>(parse_integer<uint64_t>(request[2]).value_or(1), 1,
+                              request.size() / 4);
+}
 
 Error shed_request(Call& call, std::string_view reason) {
   ++call.counters().requests_shed;
@@ -21,7 +47,7 @@ Result<void> await_rate(Call& call, uint64_t wait_ms_max) {
   CASBOOK_ASSERT(!call.worker || !client.has_rate());
   RateLimiter& rates = call.service.rates;
   const uint64_t now_ms = call.service.loop.now_ms();
-  if (!client.has_rate() || rates.try_start(client, call.words, now_ms)) {
+  if (!client.has_rate() || rates.try_start(client, weigh_request(call), now_ms)) {
     client.turn.reset();
     client.is_admitted = true;
     return {};
@@ -31,7 +57,7 @@ Result<void> await_rate(Call& call, uint64_t wait_ms_max) {
   if (client.has_left || start_ms - since_ms > wait_ms_max)
     return shed_request(call, "the user's rate does not let the request start within its timeout");
   if (!client.turn) {
-    client.turn = rates.join(client, call.words, now_ms);
+    client.turn = rates.join(client, weigh_request(call), now_ms);
     ++call.service.counters.requests_delayed;
   }
   const uint64_t look_ms = now_ms + kRatePauseMsMax;

@@ -5,28 +5,12 @@
 #include "base/assert.h"
 #include "base/clock.h"
 #include "book/file_block.h"
-#include "service/requests/request_fields.h"
 
 namespace casbook::gateway {
 
 namespace {
 
 constexpr uint64_t kNsPerSecond = 1000 * base::kNsPerMs;
-
-// Returns how many requests this one counts as. A batch has four words for each payment.
-uint64_t weigh_request(Words request) {
-  const auto begins_payment = [](std::string_view word) {
-    return service::find_member_kind(word).has_value();
-  };
-  if (is_keyword(request[0], "casbook.paylinked"))
-    return std::max<uint64_t>(std::ranges::count_if(request, begins_payment), 1);
-  if (request.size() >= 4 && is_keyword(request[0], "casbook.filewrite"))
-    return 1 + std::min(request[3].size() / book::kFileBlockBytes, book::kFileBlocksInCallMax) /
-                   book::kFileBlocksInCommit;
-  if (request.size() < 4 || !is_keyword(request[0], "casbook.paybatch")) return 1;
-  return std::clamp<uint64_t>(parse_integer<uint64_t>(request[2]).value_or(1), 1,
-                              request.size() / 4);
-}
 
 }  // namespace
 
@@ -41,11 +25,11 @@ RateLimiter::Schedule& RateLimiter::update_schedule(const Client& client, uint64
   return schedule;
 }
 
-bool RateLimiter::try_start(const Client& client, Words request, uint64_t now_ms) {
+bool RateLimiter::try_start(const Client& client, uint64_t weight, uint64_t now_ms) {
   Schedule& schedule = update_schedule(client, now_ms);
   if (!schedule.line.empty() && &schedule.line.front() != client.turn.get()) return false;
   if (schedule.free_ns / base::kNsPerMs > now_ms) return false;
-  schedule.free_ns += (weigh_request(request) * kNsPerSecond + schedule.rate - 1) / schedule.rate;
+  schedule.free_ns += (weight * kNsPerSecond + schedule.rate - 1) / schedule.rate;
   return true;
 }
 
@@ -56,11 +40,10 @@ uint64_t RateLimiter::estimate_start_ms(const Client& client, uint64_t now_ms) {
   return std::max(now_ms, schedule.free_ns / base::kNsPerMs + line_ms);
 }
 
-std::shared_ptr<RateTurn> RateLimiter::join(Client& client, Words request, uint64_t now_ms) {
+std::shared_ptr<RateTurn> RateLimiter::join(Client& client, uint64_t weight, uint64_t now_ms) {
   CASBOOK_ASSERT(!client.turn);
   Schedule& schedule = update_schedule(client, now_ms);
-  const auto place =
-      schedule.line.insert(schedule.line.end(), {client, weigh_request(request), now_ms});
+  const auto place = schedule.line.insert(schedule.line.end(), {client, weight, now_ms});
   schedule.line_weight += place->weight;
   const auto leave = [&schedule, place](RateTurn*) {
     const bool was_first = place == schedule.line.begin();
@@ -82,7 +65,7 @@ bool lacks_connection(const std::map<uint64_t, Client*>& clients, const User& us
 
 // It begins as Redis's error does, which clients treat as a failure to connect.
 Error too_many_connections() {
-  return redis_error("ERR max number of clients reached for this user");
+  return redis_error("ERR max number of clients reached for this user", Code::io_error);
 }
 
 }  // namespace casbook::gateway

@@ -23,13 +23,13 @@ struct RateTurn {
 class RateLimiter {
  public:
   // Charges the request if its time has come and no other request is ahead of it.
-  bool try_start(const Client& client, Words request, uint64_t now_ms);
+  bool try_start(const Client& client, uint64_t weight, uint64_t now_ms);
   // Returns when the client's request would start. It returns `now_ms` for a request that is in the
   // line behind another, because that one wakes it.
   uint64_t estimate_start_ms(const Client& client, uint64_t now_ms);
   // The turn leaves the line and wakes the next client when it is destroyed, which must happen
   // before this object is.
-  std::shared_ptr<RateTurn> join(Client& client, Words request, uint64_t now_ms);
+  std::shared_ptr<RateTurn> join(Client& client, uint64_t weight, uint64_t now_ms);
 
  private:
   struct Schedule {

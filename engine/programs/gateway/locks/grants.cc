@@ -19,11 +19,6 @@ uint64_t name_grant(uint64_t client_id, uint32_t database, std::string_view key)
 
 }  // namespace
 
-std::string FencingToken::text() const {
-  const std::string number = std::to_string(position.value);
-  return epoch == 0 ? number : std::to_string(epoch) + ":" + number;
-}
-
 GrantMemory::Verdict GrantMemory::judge(const Client& client, std::string_view key,
                                         std::optional<std::string_view> value,
                                         FencingToken current) const {
@@ -106,10 +101,9 @@ void StepChanges::finish(Position position, Reply& reply, GrantMemory& memory) c
   }
   if (reply.pending_tokens().empty()) return;
   // A lock that the step released again has no token. The position may even be another's token.
-  std::vector<std::optional<std::string>> tokens(changes_.size());
+  std::vector<std::optional<FencingToken>> tokens(changes_.size());
   for (size_t i = 0; i < changes_.size(); ++i)
-    if (changes_[i].grant)
-      tokens[i] = FencingToken{changes_[i].grant->token.epoch, position}.text();
+    if (changes_[i].grant) tokens[i] = FencingToken{changes_[i].grant->token.epoch, position};
   reply.complete_tokens(tokens);
 }
 

@@ -13,16 +13,9 @@
 #include <casbook/lease.h>
 
 #include "gateway/commands/client.h"
+#include "gateway/protocol/reply.h"
 
 namespace casbook::gateway {
-
-struct FencingToken {
-  uint32_t epoch = 0;  // of the key's slot (routing.h)
-  Position position{};
-
-  // Returns "POSITION", or "EPOCH:POSITION" once the slot has moved.
-  std::string text() const;
-};
 
 // Holds at most 2 * kGenerationGrantsMax grants of all connections together, in about 20 MiB. It
 // forgets the older half when it is full. The grants of closed connections leave in the same way.

@@ -3,6 +3,7 @@
 #include "gateway/cluster/forwarding.h"
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/commands.h"
+#include "gateway/commands/handlers.h"
 #include "gateway/commands/options.h"
 #include "gateway/keys/key_access.h"
 #include "gateway/keys/steps.h"
@@ -120,16 +121,20 @@ Result<void> take_claim_stamped(LockClaim& into, Words) {
 constexpr ClaimOption kClaimEntryOption{"entry", 1, take_claim_entry};
 constexpr ClaimOption kClaimTtlOption{"ttl", 1, take_claim_ttl};
 
+Result<void> check_claim(const LockClaim& claim) {
+  if (auto fits = check_key(claim.key); !fits) return fits;
+  if (auto fits = check_value(claim.owner); !fits) return fits;
+  if (claim.owner.empty()) return base::bad_argument("owner: expected at least one byte");
+  return check_right_over_key(claim.call.user(), Right::lease, claim.key);
+}
+
 Result<void> parse_claim(LockClaim& claim, std::span<const ClaimOption> options) {
   if (auto parsed = parse_options(claim.call.words.subspan(3), options, claim); !parsed)
     return parsed;
   const bool needs_ttl =
       std::ranges::count(options, kClaimTtlOption.keyword, &ClaimOption::keyword) != 0;
   if (needs_ttl && !claim.ttl) return missing_ttl();
-  if (auto fits = check_key(claim.key); !fits) return fits;
-  if (auto fits = check_value(claim.owner); !fits) return fits;
-  if (claim.owner.empty()) return base::bad_argument("owner: expected at least one byte");
-  return check_right_over_key(claim.call.user(), Right::lease, claim.key);
+  return check_claim(claim);
 }
 
 bool is_owned_by(const KeyView& view, const LockClaim& claim) {
@@ -152,13 +157,21 @@ Result<void> lock_exclusively(const LockClaim& claim, bool is_first) {
     const auto entries = call.step->read_entries(claim.key);
     if (!entries) return entries.error();
     if (auto added = add_lock_entry(claim, *entries); !added) return added;
-    call.reply.text(FencingToken{epoch_of_key(call.service, claim.key), view->lease.token}.text());
+    call.reply.token({epoch_of_key(call.service, claim.key), view->lease.token});
     return ttl > time_left(*view) ? retime_key(call, claim.key, ttl) : Result<void>();
   }
   if (view->held || !is_first) return answered(call.reply.nil());
   grant_key(call, claim.key, KeyType::owned, claim.owner, ttl);
   if (auto written = write_own_token(call, claim.key); !written) return written;
   return claim.entry.empty() ? Result<void>() : add_lock_entry(claim, LockEntries(0));
+}
+
+Result<void> take_lock(const LockClaim& claim) {
+  Call& call = claim.call;
+  return wait_for_lock(claim, [&](bool is_first) {
+    if (claim.permits != 1) return try_share(claim, is_first);
+    return run_step(call, [&](Call&) { return lock_exclusively(claim, is_first); });
+  });
 }
 
 Result<void> run_lock(Call& call) {
@@ -171,10 +184,7 @@ Result<void> run_lock(Call& call) {
                                              kStampOption<LockClaim>};
   LockClaim claim{call};
   if (auto parsed = parse_claim(claim, kOptions); !parsed) return parsed;
-  return wait_for_lock(claim, [&](bool is_first) {
-    if (claim.permits != 1) return try_share(claim, is_first);
-    return run_step(call, [&](Call&) { return lock_exclusively(claim, is_first); });
-  });
+  return take_lock(claim);
 }
 
 // Runs `change` in a step unless the lock is shared, and otherwise `change_share`.
@@ -246,16 +256,21 @@ Result<void> end_lock_attempts(const LockClaim& claim, int64_t count) {
   return {};
 }
 
-Result<void> run_cancel(Call& call) {
-  static constexpr ClaimOption kOptions[] = {
-      kClaimEntryOption, {"stamped", 0, take_claim_stamped}, {"ticket", 1, take_claim_ticket}};
-  LockClaim claim{call};
-  if (auto parsed = parse_claim(claim, kOptions); !parsed) return parsed;
+Result<void> cancel_lock(const LockClaim& claim) {
+  Call& call = claim.call;
   call.service.turns.end_turn(call.client.lease_of(claim.key), claim.ticket.value_or(0));
   const auto count = static_cast<int64_t>(
       call.service.lock_waits.cancel(call.client.lease_of(claim.key), claim.owner, claim.entry));
   return claim.ends_attempts ? end_lock_attempts(claim, count)
                              : answered(call.reply.integer(count));
+}
+
+Result<void> run_cancel(Call& call) {
+  static constexpr ClaimOption kOptions[] = {
+      kClaimEntryOption, {"stamped", 0, take_claim_stamped}, {"ticket", 1, take_claim_ticket}};
+  LockClaim claim{call};
+  if (auto parsed = parse_claim(claim, kOptions); !parsed) return parsed;
+  return cancel_lock(claim);
 }
 
 constexpr Command kLockCommands[] = {
@@ -266,6 +281,28 @@ constexpr Command kLockCommands[] = {
 };
 
 }  // namespace
+
+Result<void> run_request(Call& call, const service::LockRequest& request) {
+  using enum service::LockAction;
+  const bool needs_ttl = request.action == lock || request.action == renew;
+  const auto is_time = [](auto time) { return time.count() >= 0 && time <= kLeaseTtlMax; };
+  const bool has_sound_times =
+      is_time(request.wait) && is_time(request.ttl) && (!needs_ttl || request.ttl.count() != 0);
+  if (!has_sound_times || request.permits == 0 || request.permits > kSharedLease ||
+      request.ticket > lease::kArrivalMax || request.entry.size() > kValueBytesMax)
+    return base::bad_argument(
+        "ttl, wait, permits, ticket, entry: expected what CASBOOK.LOCK takes");
+  const std::string token = request.token ? request.token->text() : "";
+  const LockClaim claim{call,         request.key,          request.owner, request.ttl,
+                        request.wait, request.permits,      request.entry, request.ticket,
+                        token,        request.ends_attempts};
+  call.routing_key = request.key;
+  if (auto sound = check_claim(claim); !sound) return sound;
+  if (request.action == lock) return take_lock(claim);
+  if (request.action == cancel) return cancel_lock(claim);
+  return request.action == renew ? change_lock(claim, renew_exclusive, renew_share)
+                                 : change_lock(claim, unlock_exclusive, release_share);
+}
 
 Commands lock_commands() { return kLockCommands; }
 

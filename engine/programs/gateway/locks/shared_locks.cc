@@ -61,7 +61,7 @@ OwnShares find_shares(const LockClaim& claim) {
 }
 
 Result<void> write_share(Reply& reply, const Result<Grant>& grant) {
-  if (grant) return answered(reply.position(grant->lease.token));
+  if (grant) return answered(reply.token({0, grant->lease.token}));
   return grant.error().code == Code::lease_held ? answered(reply.nil()) : grant.error();
 }
 

@@ -53,15 +53,13 @@ struct AwaitedCrossing {
   std::optional<DeferredAnswer> operator()() const {
     auto answer = sharding::find_answer(core, order);
     if (!answer || is_crossing(*answer)) return give_up_if_down();
-    Reply reply;
-    reply.set_protocol(protocol);
+    Reply reply(protocol);
     if (!*answer) {
       Error refusal = answer->error();
       refusal.replayed &= is_replay;
       // Once the money is held, only the payee's group can refuse the payment.
       if (refusal.recorded) refusal.detail = describe_payee(core, order);
-      return DeferredAnswer{std::string(reply.error(error_line(refusal)).bytes()),
-                            lsn_of({refusal.position})};
+      return DeferredAnswer{std::string(reply.refuse(refusal).bytes()), lsn_of({refusal.position})};
     }
     Receipt& receipt = **answer;
     receipt.replayed = is_replay;
@@ -81,7 +79,7 @@ struct AwaitedCrossing {
     const Error unknown = base::error_of(
         Code::outcome_unknown, "the money is held until the payee's group " +
                                    std::to_string(cell.payee_group()) + " is available again");
-    return DeferredAnswer{std::string(Reply().error(error_line(unknown)).bytes()), 0};
+    return DeferredAnswer{std::string(Reply(protocol).refuse(unknown).bytes()), 0};
   }
 };
 
@@ -231,7 +229,7 @@ Result<void> answer_across(Call& call, const sharding::Order& order, const Wante
   const bool is_capture = order.relation.kind == PaymentKind::capture;
   call.condition.promise = std::make_shared<Promise>(AwaitedCrossing{
       core, call.service.peer_state, order, is_capture ? order.relation.related : id,
-      call.client.protocol, call.condition.level, outcome->group == 0, details});
+      call.reply.protocol(), call.condition.level, outcome->group == 0, details});
   return {};
 }
 

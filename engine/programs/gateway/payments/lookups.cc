@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "book/accounts/reading.h"
 #include "gateway/cluster/forwarding.h"
+#include "gateway/commands/handlers.h"
 #include "gateway/payments/prefetch.h"
 #include "service/history/payment_finder.h"
 
@@ -28,7 +29,7 @@ Result<const PaymentInfo*> fetch_with_pipeline(Call& call, const PaymentInfo& kn
   const uint64_t number = call.service.file_number;
   const bool is_of_file = client.fetched && client.fetched_file_number == number;
   const PaymentInfo* const found = is_of_file ? client.fetched->find(known) : nullptr;
-  if (found || client.has_fetched || guess_sought_id(call.words).empty()) return found;
+  if (found || client.has_fetched || guess_sought_id(call.words, call.flat).empty()) return found;
   if (call.worker) return call.leave_to_loop();
   const std::string key = "pipeline " + std::to_string(number);
   std::vector<PaymentId> ids;
@@ -55,22 +56,11 @@ Result<const PaymentInfo*> fetch_with_pipeline(Call& call, const PaymentInfo& kn
 }  // namespace
 
 Result<AccountInfo> check_account(const Call& call, Account account, Right right) {
-  auto info = call.file->core().accounts.info(account);
-  if (info && !call.user().has_over_account(right, info->ledger, info->id))
-    return call.user().lacks(right);
-  return info;
+  return service::check_account(reading_of(call), account, right);
 }
 
 Result<AccountInfo> find_account(const Call& call, const AccountId& id, Right right) {
-  const User& user = call.user();
-  if (!user.has_over_id(right, id)) return user.lacks(right, id.value.text());
-  if (const auto account = call.file->core().accounts.find(id)) {
-    auto info = check_account(call, *account, right);
-    if (info || info.error().code != Code::no_permission) return info;
-  }
-  const std::string name = "account " + base::quoted(id.value.text());
-  if (user.has_over_account(right, {}, id)) return base::error_of(Code::account_missing, name);
-  return base::error_for(base::Reason::hidden_account, name, user.name);
+  return service::find_account(reading_of(call), id, right);
 }
 
 Result<const LedgerInfo*> find_ledger(Call& call, std::string_view name, Right right) {
@@ -123,7 +113,11 @@ Result<api::FoundPayment> find_payment(Call& call, const api::PaymentSelector& s
       return *result->record_error;
     return result;
   };
-  found = call.offload(call.service.journal_jobs, key, search);
+  // The lookup of a reader may search the whole history, which must not delay those of refunds.
+  const bool may_be_long =
+      call.condition.effect == Effect::reads && !selector.is_recent && !selector.position;
+  found =
+      call.offload(may_be_long ? call.service.search_jobs : call.service.journal_jobs, key, search);
   if (!call.worker && call.client.job->is_done) searched.emplace(key, found);
   return found;
 }

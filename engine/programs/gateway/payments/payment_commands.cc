@@ -1,11 +1,13 @@
 // CASBOOK.PAY, .HOLD, .CAPTURE, .CHANGEHOLD, .REFUND, .VOID and .PAYLINKED, and their routing.
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/commands.h"
+#include "gateway/commands/handlers.h"
 #include "gateway/payments/cross_group_requests.h"
 #include "gateway/payments/final_attempts.h"
 #include "gateway/payments/lookups.h"
 #include "gateway/payments/visibility.h"
 #include "service/requests/request_fields.h"
+#include "service/requests/validation.h"
 
 namespace casbook::gateway {
 
@@ -82,15 +84,8 @@ Result<void> attempt_request(Submission& sent, const Result<void>& routed) {
                                : done.error());
 }
 
-// Runs "COMMAND id [ledger] options".
-Result<void> run_request(Call& call, PaymentKind kind) {
-  const bool has_ledger = kind != PaymentKind::hold_void;
-  Submission sent(call, false);
-  if (auto added =
-          sent.add_member(kind, call.words[1], std::string(has_ledger ? call.words[2] : ""));
-      !added)
-    return added;
-  if (auto parsed = sent.parse(call.words.subspan(2 + has_ledger)); !parsed) return parsed;
+Result<void> run_single(Submission& sent) {
+  Call& call = sent.call;
   if (!call.user().has(Right::pay)) return call.user().lacks(Right::pay);
   NamedRequest& request = sent.members[0];
   auto routed = route_by_payer(call, request.find_payer());
@@ -102,9 +97,14 @@ Result<void> run_request(Call& call, PaymentKind kind) {
   return run_finally(sent, [&] { return attempt_request(sent, routed); });
 }
 
+// Runs "COMMAND id [ledger] options".
 template <PaymentKind kKind>
 Result<void> run_kind(Call& call) {
-  return run_request(call, kKind);
+  constexpr bool kHasLedger = kKind != PaymentKind::hold_void;
+  Submission sent(call, false);
+  auto parsed = sent.add_member(kKind, call.words[1], std::string(kHasLedger ? call.words[2] : ""));
+  if (parsed) parsed = sent.parse(call.words.subspan(2 + kHasLedger));
+  return parsed ? run_single(sent) : parsed;
 }
 
 Error cross_slot_refusal() {
@@ -166,6 +166,16 @@ Result<void> attempt_list(Submission& list) {
   return list.reword(done.error());
 }
 
+Result<void> run_list(Submission& list) {
+  Call& call = list.call;
+  if (!call.user().has(Right::pay)) return call.user().lacks(Right::pay);
+  if (list.members[0].terms.kind == PaymentKind::payment && list.members[0].postings.empty())
+    return base::bad_argument("PAYMENT: expected postings after the ID");
+  if (auto routed = route_by_payer(call, find_routing_account(list)); !routed) return routed;
+  if (auto entered = call.enter_to_change(Effect::pays); !entered) return entered;
+  return run_finally(list, [&] { return attempt_list(list); });
+}
+
 // Runs "CASBOOK.PAYLINKED ledger {KIND id option...}... option...".
 Result<void> run_pay_linked(Call& call) {
   const auto kind = service::find_member_kind(call.words[2]);
@@ -176,12 +186,7 @@ Result<void> run_pay_linked(Call& call) {
   if (auto added = list.add_member(*kind, call.words[3], std::string(call.words[1])); !added)
     return added;
   if (auto parsed = list.parse(call.words.subspan(4)); !parsed) return parsed;
-  if (!call.user().has(Right::pay)) return call.user().lacks(Right::pay);
-  if (kind == PaymentKind::payment && list.members[0].postings.empty())
-    return base::bad_argument("PAYMENT: expected postings after the ID");
-  if (auto routed = route_by_payer(call, find_routing_account(list)); !routed) return routed;
-  if (auto entered = call.enter_to_change(Effect::pays); !entered) return entered;
-  return run_finally(list, [&] { return attempt_list(list); });
+  return run_list(list);
 }
 
 // The routing key is the payer, if the postings begin with its debit.
@@ -196,6 +201,16 @@ constexpr Command kPaymentCommands[] = {
 };
 
 }  // namespace
+
+Result<void> run_transfers(Call& call, std::span<const client::Transfer> transfers, bool is_list) {
+  Submission sent(call, is_list);
+  if (auto named = client::name_transfers(transfers, is_list, client::Texts::bytes, sent.members);
+      !named)
+    return named;
+  for (NamedRequest& member : sent.members)
+    if (auto allowed = sent.claim_for_user(member); !allowed) return allowed;
+  return is_list ? run_list(sent) : run_single(sent);
+}
 
 Commands payment_commands() { return kPaymentCommands; }
 

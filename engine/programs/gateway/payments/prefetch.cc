@@ -24,12 +24,22 @@ Words find_usual_postings(Words words) {
 
 }  // namespace
 
-void prefetch_payments(BookFile& file, std::span<const RequestReader> requests) {
+void prefetch_payments(BookFile& file, std::span<const RequestReader> requests,
+                       std::span<const FlatRequest> decoded) {
   CASBOOK_ASSERT(requests.size() <= kPrefetchedRequestsMax);
   std::array<std::string_view, kPrefetchedRequestsMax> ids;
   std::array<std::string_view, AccountCache::kWordsMax> names;
   size_t count = 0;
   for (const RequestReader& request : requests) {
+    if (request.is_frame()) {
+      const auto* const transfer = decoded[&request - requests.data()].find<client::Transfer>();
+      if (!transfer || transfer->postings.empty()) continue;
+      ids[count] = transfer->id;
+      names[2 * count] = transfer->postings[0].account;
+      names[2 * count + 1] = transfer->postings[transfer->postings.size() > 1].account;
+      ++count;
+      continue;
+    }
     const Words words = request.words();
     const Words first = find_usual_postings(words);
     if (!begins_with_posting(first)) continue;
@@ -51,7 +61,9 @@ void prefetch_payments(BookFile& file, std::span<const RequestReader> requests) 
   }
 }
 
-std::string_view guess_sought_id(Words words) {
+std::string_view guess_sought_id(Words words, const FlatRequest* flat) {
+  if (const auto* const transfer = flat ? flat->find<client::Transfer>() : nullptr)
+    return transfer->kind == PaymentKind::refund ? transfer->related : std::string_view();
   if (words.size() < 2) return {};
   if (is_keyword(words[0], "casbook.payment")) return words[1];
   if (!is_keyword(words[0], "casbook.refund")) return {};
@@ -63,9 +75,11 @@ std::string_view guess_sought_id(Words words) {
 std::vector<PaymentId> list_sought_ids(RequestReader reader, std::string_view input,
                                        size_t count_max) {
   std::vector<PaymentId> ids;
-  while (ids.size() < count_max && reader.read(input) == RequestReader::Status::complete) {
-    input.remove_prefix(reader.bytes());
-    const std::string_view word = guess_sought_id(reader.words());
+  FlatRequest flat;
+  while (ids.size() < count_max && reader.read(input, true) == RequestReader::Status::complete) {
+    input.remove_prefix(find_frames(reader, input).value_or(reader.bytes()));
+    const bool is_flat = reader.is_frame() && flat.read(reader.words()[0]);
+    const std::string_view word = guess_sought_id(reader.words(), is_flat ? &flat : nullptr);
     if (word.empty()) continue;
     if (const auto id = PaymentId::parse(word)) ids.push_back(*id);
   }

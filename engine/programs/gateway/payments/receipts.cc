@@ -21,12 +21,18 @@ ReceiptDetails::ReceiptDetails(const Call& call, const NamedRequest& request, bo
   earlier_amount_ = request.findings.first_moved;
 }
 
+void ReceiptDetails::complete(client::Paid& paid, const Receipt& receipt) const {
+  const bool is_earlier = !receipt.moved && receipt.position == earlier_position_;
+  if (scale_) paid.moved = is_earlier ? earlier_amount_ : receipt.moved;
+  if (paid.moved) paid.scale = scale_.value_or(0);
+}
+
 void ReceiptDetails::write(Reply& reply, const Receipt& receipt) const {
   if (scale_) {
-    const bool is_earlier = !receipt.moved && receipt.position == earlier_position_;
-    const std::optional<Amount> moved = is_earlier ? earlier_amount_ : receipt.moved;
+    client::Paid paid;
+    complete(paid, receipt);
     reply.text("amount");
-    moved ? reply.text(format_amount(*moved, *scale_)) : reply.nil();
+    paid.moved ? reply.text(format_amount(*paid.moved, paid.scale)) : reply.nil();
   }
   if (!wants_balances_) return;
   reply.text("balances");
@@ -52,8 +58,16 @@ void ReceiptDetails::write_balances(Reply& reply, const api::Core& core,
   for (const auto& [account, available] : shown) reply.text(account).text(available);
 }
 
+client::Paid view_receipt(const Receipt& receipt, const WantedDetails& details) {
+  client::Paid paid{receipt.position, receipt.time_ms, receipt.replayed};
+  if (details) details->complete(paid, receipt);
+  return paid;
+}
+
 void write_receipt(Reply& reply, const Receipt& receipt, Level level, uint32_t group,
                    const WantedDetails& details) {
+  if (reply.is_flat())
+    return void(reply.answer(view_receipt(receipt, details), find_own_position(receipt, group)));
   reply.map(4 + (group != 0) + (details ? details->count_fields() : 0));
   reply.text("position").position(receipt.position);
   reply.text("replayed").integer(receipt.replayed);

@@ -17,6 +17,8 @@ class ReceiptDetails {
   ReceiptDetails(const Call& call, const NamedRequest& request, bool wants_balances);
 
   uint32_t count_fields() const { return wants_balances_ + scale_.has_value(); }
+  // Adds the amount of a balancing payment, if it is known.
+  void complete(client::Paid& paid, const Receipt& receipt) const;
   // Writes nil for what is lost with the payment's record.
   void write(Reply& reply, const Receipt& receipt) const;
 
@@ -34,6 +36,12 @@ class ReceiptDetails {
 };
 // Null for a plain receipt.
 using WantedDetails = std::shared_ptr<const ReceiptDetails>;
+
+client::Paid view_receipt(const Receipt& receipt, const WantedDetails& details);
+// Returns its position, unless a replay may have brought that from another group.
+inline Position find_own_position(const Receipt& receipt, uint32_t group) {
+  return receipt.replayed && group != 0 ? Position{} : receipt.position;
+}
 
 // `group` is the group of its position in a sharded deployment, and otherwise 0.
 void write_receipt(Reply& reply, const Receipt& receipt, Level level, uint32_t group,

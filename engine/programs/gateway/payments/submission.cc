@@ -68,6 +68,12 @@ struct ReplyForm {
     for (size_t i = 0; i < receipts.size(); ++i)
       if (auto whole = complete_receipt(book, requests[i], receipts[i]); !whole)
         return is_list ? service::at_member(whole.error(), i) : whole;
+    if (is_list && reply.is_flat()) {
+      std::vector<client::Paid> all;
+      for (size_t i = 0; i < receipts.size(); ++i)
+        all.push_back(view_receipt(receipts[i], details[i]));
+      return answered(reply.answer(all, find_own_position(receipts[0], group)));
+    }
     if (is_list) reply.array(receipts.size());
     for (size_t i = 0; i < receipts.size(); ++i)
       write_receipt(reply, receipts[i], level, group, details[i]);
@@ -136,8 +142,12 @@ Result<void> Submission::add_member(PaymentKind kind, std::string_view id, std::
   if (auto read = parse_id("payment id", id, parsed); !read) return read;
   NamedRequest& member = members.emplace_back(kind, parsed);
   member.ledger = std::move(ledger);
+  return claim_for_user(member);
+}
+
+Result<void> Submission::claim_for_user(NamedRequest& member) const {
   member.payment.user(call.user().name);
-  return call.user().check_payment_id(parsed);
+  return call.user().check_payment_id(member.id());
 }
 
 // The member of a list takes every field, and the book refuses those that its kind lacks.

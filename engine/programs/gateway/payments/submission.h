@@ -16,6 +16,8 @@ struct Submission {
 
   std::span<NamedRequest> requests() { return {members.data(), members.size()}; }
   Result<void> add_member(PaymentKind kind, std::string_view id, std::string ledger);
+  // Makes the member a payment of the user, who must be allowed to use its ID.
+  Result<void> claim_for_user(NamedRequest& member) const;
   // Takes the options of the last member, and in a list the further members.
   Result<void> parse(Words words);
   // Precondition of the rest: the members are resolved.

@@ -20,7 +20,42 @@ const char* retry_name(const Error& error) {
   return error.retry() == Retry::never ? "never" : "after_change";
 }
 
+// Precondition: the error is verbatim.
+Code meaning_of(const Error& error) {
+  return error.amount ? static_cast<Code>(*error.amount) : Code::bad_argument;
+}
+
+// It has the facts of error_line(), and no handle. The position of a refusal that is not recorded
+// may be that of a payment which the user cannot read.
+service::Failure make_failure(Error error, const std::optional<service::Redirect>& redirect) {
+  if (error.reason == base::Reason::verbatim) {
+    const Code meaning = meaning_of(error);
+    return {base::error_of(meaning, std::move(error.detail)), meaning != Code::bad_argument,
+            redirect};
+  }
+  const bool must_retry = retry_name(error) == std::string_view("now");
+  error.account.reset();
+  error.error_number = 0;
+  if (!error.recorded) error.position = error.time_ms = 0;
+  return {std::move(error), must_retry};
+}
+
 }  // namespace
+
+bool Reply::is_nil() const {
+  if (is_flat()) return bytes_ == Reply(protocol_).nil().bytes();
+  return bytes_ == "_\r\n" || bytes_ == "$-1\r\n" || bytes_ == "*-1\r\n";
+}
+
+Reply& Reply::refuse(const Error& refusal, const std::optional<service::Redirect>& redirect) {
+  if (protocol_ < Protocol::flat) return error(error_line(refusal));
+  service::flat::append(bytes_, false, make_failure(refusal, redirect));
+  return *this;
+}
+
+Reply& Reply::token(FencingToken token) {
+  return is_flat() ? answer(LockAnswer(token), token.position) : text(token.text());
+}
 
 Reply& Reply::status(std::string_view word, Position position) {
   constexpr size_t kWordBytesMax = 16;
@@ -58,14 +93,14 @@ Reply& Reply::pending_token(uint32_t number) {
   return *this;
 }
 
-void Reply::complete_tokens(std::span<const std::optional<std::string>> tokens) {
+void Reply::complete_tokens(std::span<const std::optional<FencingToken>> tokens) {
   const std::string draft = std::exchange(bytes_, {});
   size_t copied = 0;
   for (const auto [offset, number] : std::exchange(pending_tokens_, {})) {
     CASBOOK_ASSERT(number < tokens.size());
     bytes_.append(draft, copied, offset - copied);
     if (tokens[number])
-      text(*tokens[number]);
+      token(*tokens[number]);
     else
       nil();
     copied = offset + kPlaceholderBytes;
@@ -88,17 +123,29 @@ Reply& Reply::line(char type, std::string_view text) {
   return append("\r\n");
 }
 
-Error redis_error(std::string_view line) {
-  return {
-      .code = Code::bad_argument, .detail = std::string(line), .reason = base::Reason::verbatim};
+// Its own code stays bad_argument, so that the gateway neither waits it out nor redirects it.
+Error redis_error(std::string_view line, Code meaning) {
+  return {.code = Code::bad_argument,
+          .detail = std::string(line),
+          .reason = base::Reason::verbatim,
+          .amount = std::to_underlying(meaning)};
 }
 
 Error error_to_retry(Code code, std::string_view message) {
-  return redis_error((std::string("CASBOOK ") + code_name(code) + " retry=now - ").append(message));
+  CASBOOK_ASSERT(code != Code::bad_argument && code != Code::io_error);
+  return redis_error(message, code);
+}
+
+Error cluster_down(std::string_view line) {
+  return redis_error(std::string("CLUSTERDOWN ").append(line), Code::io_error);
 }
 
 std::string error_line(const Error& error) {
-  if (error.reason == base::Reason::verbatim) return error.detail;
+  if (error.reason == base::Reason::verbatim) {
+    const Code meaning = meaning_of(error);
+    if (meaning == Code::bad_argument || meaning == Code::io_error) return error.detail;
+    return std::string("CASBOOK ") + code_name(meaning) + " retry=now - " + error.detail;
+  }
   std::string line = error.code == Code::no_permission ? "NOPERM " : "CASBOOK ";
   line.append(code_name(error.code)).append(" retry=").append(retry_name(error));
   if (error.recorded) line.append(" position=").append(std::to_string(error.position));

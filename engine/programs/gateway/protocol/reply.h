@@ -1,4 +1,4 @@
-// Writes one reply in RESP2 or RESP3, and formats errors.
+// Writes one reply in RESP2 or RESP3, or the outcome of a flat request, and formats errors.
 #pragma once
 
 #include <optional>
@@ -8,10 +8,13 @@
 #include <vector>
 
 #include <casbook/types.h>
+#include "service/requests/link_requests.h"
 
 namespace casbook::gateway {
 
-enum class Protocol { resp2 = 2, resp3 = 3 };
+using service::FencingToken;
+
+enum class Protocol { resp2 = 2, resp3 = 3, flat, text_in_flat };
 
 class Reply {
  public:
@@ -21,25 +24,46 @@ class Reply {
     uint32_t number;  // of the grant within the step
   };
 
+  explicit Reply(Protocol protocol = Protocol::resp2) : protocol_(protocol) {}
+
   void set_protocol(Protocol protocol) { protocol_ = protocol; }
+  Protocol protocol() const { return protocol_; }
+  bool is_flat() const { return protocol_ == Protocol::flat; }
   void clear() {
     bytes_.clear();
     pending_tokens_.clear();
   }
   std::string_view bytes() const { return bytes_; }
-  bool is_nil() const { return bytes_ == "_\r\n" || bytes_ == "$-1\r\n" || bytes_ == "*-1\r\n"; }
+  bool is_nil() const;
 
-  Reply& ok() { return append("+OK\r\n"); }
+  // Writes the answer of a flat request. `position` is that of its commit, if this group has it.
+  Reply& answer(const auto& value, Position position = {}) {
+    CASBOOK_ASSERT(is_flat() && bytes_.empty());
+    service::flat::append(bytes_, true, position, value);
+    return *this;
+  }
+
+  // These five work in every protocol. The last three are the flat answers of a LockRequest.
+  Reply& refuse(const Error& refusal, const std::optional<service::Redirect>& redirect = {});
+  Reply& ok() { return is_flat() ? answer(client::Done{}) : append("+OK\r\n"); }
+  Reply& nil() {
+    return is_flat() ? answer(LockAnswer()) : append(is_resp3() ? "_\r\n" : "$-1\r\n");
+  }
+  Reply& integer(int64_t number) {
+    return is_flat() ? answer(LockAnswer(number)) : head(':', number);
+  }
+  Reply& token(FencingToken token);
+
   Reply& status(std::string_view text) { return line('+', text); }
   // Writes the status "WORD POSITION". Precondition: `word` has at most 16 bytes and no line break.
   Reply& status(std::string_view word, Position position);
   Reply& error(std::string_view text) { return line('-', text); }
-  Reply& integer(int64_t number) { return head(':', number); }
+
   Reply& text(std::string_view text);
   // Writes the position as text, because numbers in JavaScript and Lua have only 53 bits.
   Reply& position(Position position);
   Reply& real(std::string_view digits) { return is_resp3() ? line(',', digits) : text(digits); }
-  Reply& nil() { return append(is_resp3() ? "_\r\n" : "$-1\r\n"); }
+
   Reply& nil_array() { return append(is_resp3() ? "_\r\n" : "*-1\r\n"); }
   // The caller writes the elements next. In a map, keys and values alternate.
   Reply& array(size_t count) { return head('*', static_cast<int64_t>(count)); }
@@ -50,9 +74,11 @@ class Reply {
   Reply& pending_token(uint32_t number);
   std::span<const PendingToken> pending_tokens() const { return pending_tokens_; }
   // Replaces each placeholder by the token of its number, or by nil if there is none.
-  void complete_tokens(std::span<const std::optional<std::string>> tokens);
+  void complete_tokens(std::span<const std::optional<FencingToken>> tokens);
 
  private:
+  using LockAnswer = service::LockRequest::Answer;
+
   bool is_resp3() const { return protocol_ == Protocol::resp3; }
   Reply& head(char type, int64_t number);
   Reply& line(char type, std::string_view text);
@@ -61,15 +87,18 @@ class Reply {
     return *this;
   }
 
-  Protocol protocol_ = Protocol::resp2;
+  Protocol protocol_;
   std::string bytes_;
   std::vector<PendingToken> pending_tokens_;
 };
 
 // Returns an error that is sent word for word, because clients look for it: "NOSCRIPT ...".
-Error redis_error(std::string_view line);
-// Returns such an error with that code and `retry=now`, whatever the code's own class is.
+// A flat request fails with the code `meaning`: bad_argument, or io_error if it must be sent again.
+Error redis_error(std::string_view line, Code meaning = Code::bad_argument);
+// Returns an error with that code and `retry=now`, whatever the code's own class is.
 Error error_to_retry(Code code, std::string_view message);
+// Returns such an error that begins with CLUSTERDOWN, after which a client tries another host.
+Error cluster_down(std::string_view line);
 // Returns those words, "NOPERM ...", or "CASBOOK CODE retry=WHEN [KEY=VALUE]... - SENTENCE".
 std::string error_line(const Error& error);
 

@@ -1,4 +1,5 @@
 #include "gateway/protocol/request_reader.h"
+#include "service/requests/batch.h"
 
 namespace casbook::gateway {
 namespace {
@@ -21,14 +22,26 @@ char take_escape(std::string_view& rest) {
 
 }  // namespace
 
-RequestReader::Status RequestReader::read(std::string_view input) {
+RequestReader::Status RequestReader::read(std::string_view input, bool accepts_frames) {
   input_ = input.substr(0, limits_.bytes);
   at_ = 0;
   words_.clear();
+  is_frame_ = accepts_frames && input_.starts_with(service::kFrameMark);
+  if (is_frame_) return read_frame();
   const Status status = input_.starts_with('*') ? read_array() : read_line();
   if (status == Status::incomplete && input_.size() == limits_.bytes)
     return reject_beyond(limits_.bytes, "bytes");
   return status;
+}
+
+// A batch is opened only when all of it has arrived, so a frame is never incomplete.
+RequestReader::Status RequestReader::read_frame() {
+  std::string_view rest = input_;
+  const auto frame = service::take_frame(rest);
+  if (!frame) return reject("expected a whole frame");
+  words_.push_back(*frame);
+  at_ = frame->size();
+  return Status::complete;
 }
 
 // Inlined, because it runs for each word of each request.

@@ -27,7 +27,9 @@ class RequestReader {
 
   // Reads the first request of `input`. A request is malformed as soon as it announces more than
   // the limits allow, or if it is still incomplete after `limits.bytes`.
-  Status read(std::string_view input);
+  // If it `accepts_frames`, the frame of a flat request is also a request, with itself as one word.
+  Status read(std::string_view input, bool accepts_frames = false);
+  bool is_frame() const { return is_frame_; }
 
   // Returns a complete request's words, if any. They last until the input changes or read() runs.
   Words words() const { return words_; }
@@ -36,6 +38,7 @@ class RequestReader {
   const std::string& fault() const { return fault_; }
 
  private:
+  Status read_frame();
   Status read_array();
   Status read_length(char type, size_t& length);
   Status read_line();
@@ -46,6 +49,7 @@ class RequestReader {
   const RequestLimits limits_;
   std::string_view input_;
   size_t at_ = 0;
+  bool is_frame_ = false;
   std::vector<std::string_view> words_;
   std::string unquoted_, fault_;
 };

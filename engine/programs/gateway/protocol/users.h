@@ -18,7 +18,6 @@ namespace casbook::gateway {
 // The user of a connection that has not authenticated, and of AUTH without a name.
 constexpr std::string_view kDefaultUser = "default";
 
-
 using service::kUserSettingPrefix;
 using service::Permission;
 using service::Right;

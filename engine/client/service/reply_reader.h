@@ -5,6 +5,7 @@
 
 #include <casbook/types.h>
 
+#include "client/wire/gateway_request.h"
 #include "client/wire/resp.h"
 
 namespace casbook::client {
@@ -69,8 +70,6 @@ class ReplyPart {
 // Reads the field `next` of a page, which is {} after the last page and otherwise follows `cursor`.
 Position read_next_position(const ReplyPart& page, Position cursor);
 
-Error malformed_reply();
-
 // Returns what `read` makes of the reply. Errors: the reply's error; malformed_reply().
 template <class Read>
 auto read_reply(const Result<RespValue>& reply, Read read)
@@ -82,19 +81,12 @@ auto read_reply(const Result<RespValue>& reply, Read read)
   return value;
 }
 
-std::optional<Code> find_code(std::string_view name);
 // Reads the name of a refusal, or returns Code{} for `executed`.
 Code read_outcome(const ReplyPart& outcome);
 
-inline bool is_redirect(std::string_view error) {
-  return error.starts_with("MOVED ") || error.starts_with("ASK ");
-}
-
-struct GatewayError {
-  Error error;
-  bool is_transient = false;  // the request has to be sent again, and may have taken effect
-};
-// Reads an error reply other than a redirect.
-GatewayError parse_gateway_error(std::string_view line);
+Paid read_paid(const ReplyPart& reply);
+AccountView read_account_view(const ReplyPart& reply);
+HoldView read_hold_view(const ReplyPart& reply);
+PaymentView read_payment_view(const ReplyPart& reply);
 
 }  // namespace casbook::client

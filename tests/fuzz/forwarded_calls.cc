@@ -6,6 +6,7 @@
 
 #include "api/book_impl.h"
 #include "api/forward/run_call.h"
+#include "service/execute/transfers.h"
 #include "support/child_process.h"
 #include "support/cluster_book.h"
 #include "support/random.h"
@@ -63,6 +64,7 @@ void run_spoiled_calls(uint64_t seed, Counts& counts) {
   announce_leading(BookAccess::core_of(small.book)->store, 1);
   Book pinned = BookAccess::pin(BookAccess::core_of(small.book));
   Session session = must(pinned.open_session(Level::memory));
+  const auto executor = service::make_batch_executor(BookAccess::core_of(small.book));
   for (int i = 0; i < 400; ++i) {
     const auto call = api::decode_call(spoil(samples[random.below(samples.size())], random));
     counts.malformed += !call;
@@ -70,7 +72,8 @@ void run_spoiled_calls(uint64_t seed, Counts& counts) {
     const base::CallHead head{.elapsed_ms = static_cast<uint32_t>(random.next()),
                               .flags = static_cast<uint8_t>(random.next())};
     Bytes answer;
-    if (api::run_call({session, head}, *call, answer) == api::CallEnd::must_wait) continue;
+    const api::CallContext context{.session = session, .head = head, .execute_batch = &executor};
+    if (api::run_call(context, *call, answer) == api::CallEnd::must_wait) continue;
     ASSERT_FALSE(answer.empty()) << "a call has shut the book";
     ++(read_answer(*call, answer) == kDone ? counts.succeeded : counts.refused);
     counts.unreadable += read_answer(*call, spoil(answer, random)) == Code::outcome_unknown;

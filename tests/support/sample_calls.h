@@ -2,6 +2,7 @@
 #pragma once
 
 #include "api/forward/calls.h"
+#include "service/requests/batch.h"
 #include "support/small_book.h"
 
 namespace casbook::test_support {
@@ -13,19 +14,21 @@ struct SampleHandles {
   arena::HolderName holder{arena::kHostHolderMark << 48 | 5, 6};
 };
 
-inline api::Bytes encode_sample_batch(const SampleHandles& of) {
-  const auto transfer = [&](std::string_view id) {
-    return Payment(payment_id(id)).debit(of.payer, 25).credit(of.payee, 25);
+inline api::Bytes encode_sample_batch() {
+  using client::Transfer;
+  const auto between = [](Transfer transfer) {
+    return transfer.debit("payer", 25).credit("payee", 25);
   };
-  const Payment mixed[] = {transfer("a"), Payment(payment_id("b")).debit(of.payer, 25),
-                           transfer("c"), transfer("d")};
-  return api::encode_call(
-      api::RequestsCall{{mixed},
-                        {{1, {.kind = PaymentKind::hold, .ttl = std::chrono::minutes(1)}},
-                         {2, {.kind = PaymentKind::capture, .related = payment_id("b")}}}});
+  std::string bytes;
+  for (const client::AnyRequest& request :
+       std::vector<client::AnyRequest>{between(Transfer::payment("a", "EUR")),
+                                       Transfer::hold("b", "EUR", kHoldForever).debit("payer", 25),
+                                       between(Transfer::capture("c", "EUR", "b")),
+                                       client::Linked{{between(Transfer::payment("d", "EUR"))}}})
+    service::flat::append(bytes, service::Family::client, request);
+  return api::encode_call(api::BatchCall{bytes});
 }
 
-// Returns them encoded, in the order of api::AnyCall. Several kinds have more than one.
 inline std::vector<api::Bytes> encode_sample_calls(const SampleHandles& of) {
   using std::chrono::milliseconds;
   using Write = api::StepWrite::Kind;
@@ -65,7 +68,7 @@ inline std::vector<api::Bytes> encode_sample_calls(const SampleHandles& of) {
   add_request(PaymentRequest::refund({payment_id(1), 5}, refunded[0]));
   add_request(PaymentRequest::refund({payment_id(1), 5, original}, refunded[0]));
   add_request(PaymentRequest::sweep_and_close(transfer("sweep")));
-  calls.push_back(encode_sample_batch(of));
+  calls.push_back(encode_sample_batch());
   add(api::VoidCall{payment_id("hold")});
   add(api::ExpireHoldsCall{});
   add(api::ForgetRefundsCall{{2}});

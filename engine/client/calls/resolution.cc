@@ -48,14 +48,6 @@ bool must_retry(Resolution resolution, const Error& error) {
          error.code != Code::forked && error.reason != base::Reason::retry_useless;
 }
 
-bool is_temporary(const Error& error) {
-  // The request's own `wait` applies to a lease.
-  if (error.code == Code::lease_held || error.reason == base::Reason::retry_useless) return false;
-  return code_is_transient(error.code) || error.reason == base::Reason::awaiting_growth ||
-         error.reason == base::Reason::fetching_history || error.code == Code::sessions_full ||
-         error.code == Code::attachments_full;
-}
-
 Attempt make_attempt(Result<AnyAnswer> result, Verdict verdict) {
   if (!result && is_temporary(result.error())) verdict = Verdict::repeat;
   return {std::move(result), verdict};

@@ -6,11 +6,11 @@
 
 #include "book/accounts/slot_check.h"
 #include "client/calls/backend.h"
+#include "service/requests/refusal_codes.h"
 
 namespace casbook::client {
 
-// Returns whether the cause of the error ends without any action by the caller.
-bool is_temporary(const Error& error);
+using service::is_temporary;
 // Returns an attempt with that verdict, unless its error is temporary.
 Attempt make_attempt(Result<AnyAnswer> result, Verdict verdict = Verdict::answered);
 // Returns how the last attempt ends the request, or prepares the request for another one.

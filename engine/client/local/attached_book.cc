@@ -93,7 +93,7 @@ void AttachedBook::replace_file(FilePtr next) {
   for (PooledSession& pooled : pool_) {
     const std::lock_guard lock(pooled.mutex);
     pooled.session.reset();
-    pooled.names.reset();
+    pooled.executor.reset();
     pooled.file.reset();
   }
 }
@@ -104,7 +104,7 @@ Result<void> AttachedBook::open_session(PooledSession& pooled, const FilePtr& fi
   if (!session) return session.error();
   pooled.session.reset();
   pooled.file.reset();
-  pooled.names.emplace(*file->core);
+  pooled.executor.emplace(file->book, *file->core);
   pooled.session = std::move(*session);
   pooled.file = file;
   return {};

@@ -6,8 +6,8 @@
 #include "api/renewer.h"
 #include "api/session_impl.h"
 #include "client/calls/backend.h"
-#include "client/local/cached_names.h"
 #include "client/wire/durable_marks.h"
+#include "service/execute/transfers.h"
 
 namespace casbook::client {
 
@@ -28,8 +28,8 @@ class AttachedBook {
   struct alignas(64) PooledSession {
     std::mutex mutex;
     FilePtr file;
-    std::optional<Session> session;    // in `file`
-    std::optional<CachedNames> names;  // in `file`
+    std::optional<Session> session;                     // in `file`
+    std::optional<service::TransferExecutor> executor;  // in `file`
   };
   struct LockedSession {
     std::unique_lock<std::mutex> lock;

@@ -35,38 +35,6 @@ class DirectCommitter {
   const Level level_;
 };
 
-Result<Receipt> commit_resolved(const PaymentRequest& request, Session& session) {
-  if (request.terms.kind == PaymentKind::payment) return session.pay(request.payment);
-  Receipt receipt;
-  return SessionAccess::impl_of(session).pay_compound(
-      book::Compound::of_one(request.payment, request.terms), {.timeout = {}}, {&receipt, 1});
-}
-
-// With a `refusal`, it only words that one.
-[[gnu::noinline]] Result<AnyAnswer> commit_with_lookups(AttachedBook::PooledSession& pooled,
-                                                        const AnyRequest& request,
-                                                        const Error* refusal, bool& needs_search) {
-  LocalTransfer transfer(*pooled.file, request);
-  FileView view(*pooled.file, false, {});
-  const auto resolved = transfer.resolve(view);
-  needs_search = view.is_postponed();
-  if (needs_search) return Code::backpressure;
-  if (!resolved) return resolved.error();
-  return refusal ? transfer.explain(*refusal) : transfer.commit(*pooled.session);
-}
-
-// It needs no stamp, because its request cannot end meanwhile.
-Result<AnyAnswer> commit_in_session(AttachedBook::PooledSession& pooled, const AnyRequest& request,
-                                    bool& needs_search) {
-  const Transfer* const single = std::get_if<Transfer>(&request);
-  const PaymentRequest* const resolved = single ? pooled.names->try_resolve(*single) : nullptr;
-  if (!resolved) return commit_with_lookups(pooled, request, nullptr, needs_search);
-  const Result<Receipt> receipt = commit_resolved(*resolved, *pooled.session);
-  if (receipt) return AnyAnswer(Paid{receipt->position, receipt->time_ms, receipt->replayed});
-  const bool is_final = !may_depend_on_lookup(*resolved, receipt.error());
-  return commit_with_lookups(pooled, request, is_final ? &receipt.error() : nullptr, needs_search);
-}
-
 Ended DirectCommitter::commit(Backend::Submission& sent) {
   auto taken =
       is_one_of<Transfer, Linked>(sent.request) ? attached_.try_take_session() : std::nullopt;
@@ -74,11 +42,11 @@ Ended DirectCommitter::commit(Backend::Submission& sent) {
   const api::Core& core = *taken->pooled->file->core;
   if (!api::check_leading(core) || !api::check_level(core, level_)) return std::nullopt;
   const int64_t began_ns = level_ == Level::memory ? 0 : base::monotonic_ns();
-  bool needs_search = false;
-  Result<AnyAnswer> answer = commit_in_session(*taken->pooled, sent.request, needs_search);
+  Result<AnyAnswer> answer =
+      taken->pooled->executor->execute(sent.request, *taken->pooled->session);
   if (!answer) {
     Ended ended = continue_refused(sent, taken->pooled->file, answer.error());
-    if (needs_search) sent.begun->step = Step::search;
+    if (service::needs_search(answer.error())) sent.begun->step = Step::search;
     return ended;
   }
   if (level_ == Level::memory) return Resolved<AnyAnswer>{std::move(answer), Resolution::paid};
@@ -287,7 +255,7 @@ bool LocalBackend::run_worker(Step step) {
     api::stop_searches_with(stop_.get_token());
     LocalRound({*this, attached_, *file, level_, step, must_be_current}, worker.caller, forwarder_)
         .run(batch);
-    if (step != Step::lease && step != Step::statement) forwarder_.await_room();
+
     return true;
   }
   for (const RequestPtr& request : batch) fail_attempt(*request, file.error());

@@ -1,14 +1,15 @@
 // The reads of a book on this host. They show the file as it is, and do not wait for a level.
 #pragma once
 
-#include "client/local/file_view.h"
+#include "client/local/attached_book.h"
+#include "service/execute/file_view.h"
 #include "service/execute/reads.h"
 
 namespace casbook::client {
 
 struct LocalReader {
   const AttachedFile& file;
-  FileView& view;
+  service::FileView& view;
   std::chrono::milliseconds search_time;  // as in FileView
 
   template <class Read>

@@ -162,8 +162,8 @@ std::chrono::milliseconds LocalRound::search_time(const Request& request) const 
   return may_search ? search_time_of(request) : std::chrono::milliseconds(0);
 }
 
-FileView LocalRound::make_view(const Request& request) const {
-  return {file_, is_forwarded_, search_time(request), &fetched_};
+service::FileView LocalRound::make_view(const Request& request) const {
+  return {file_.book, *file_.core, is_forwarded_, search_time(request), &fetched_};
 }
 
 void LocalRound::finish(Request& request, Result<AnyAnswer> result) {
@@ -217,31 +217,38 @@ void LocalRound::await_forwarded() {
 }
 
 void LocalRound::start_transfer(Request& request) {
-  if (is_forwarded_ && !setting_.is_current && reads_related(request.asked)) {
-    request.step = Step::read;
-    return;
-  }
-  auto transfer = std::make_unique<LocalTransfer>(file_, request.asked);
-  FileView view = make_view(request);
-  const auto resolved = request.refusal ? Result<void>() : transfer->resolve(view);
-  if (request.refusal)
-    end_attempts(request);
-  else if (view.is_postponed())
+  if (request.refusal) return end_attempts(request);
+  is_for_forwarder_ = is_forwarded_ && setting_.step != Step::search;
+  if (is_for_forwarder_) return;
+  const auto transfer = std::make_shared<service::NamedTransfer>(file_.book, request.asked);
+  auto view = make_view(request);
+  const auto resolved = transfer->resolve(view);
+  if (view.is_postponed())
     request.step = Step::search;
   else if (!resolved)
     finish(request, resolved.error());
-  else if (!is_forwarded_)
-    commit_here(request, [&](Session& session) { return transfer->commit(session); });
-  else if (auto sound = check_forwardable(*transfer); !sound)
-    finish(request, sound.error());
+  else if (is_forwarded_)
+    forward_resolved(request, transfer);
   else
-    to_forward_ = std::move(transfer);
+    commit_here(request, [&](Session& session) { return transfer->commit(session); });
+}
+
+void LocalRound::forward_resolved(Request& request,
+                                  const std::shared_ptr<service::NamedTransfer>& transfer) {
+  // A request that breaks the limits cannot be encoded.
+  if (auto sound = book::check_compound(transfer->compound()); !sound)
+    return finish(request, sound.error());
+  const auto read = [transfer](const api::ForwardedCall& done) -> Result<AnyAnswer> {
+    auto receipts = done.answer<api::CompoundCall::Answer>();
+    return receipts ? transfer->answer(*receipts) : transfer->explain(receipts.error());
+  };
+  forwarded_.push_back(
+      {caller_.submit(api::call_of(transfer->compound()), forwarding_of(request)), read});
 }
 
 // Returns whether the forwarder has taken the request, which another thread may then change.
 bool LocalRound::try_forward(const RequestPtr& request, Position shown) {
-  const auto added =
-      forwarder_.add(request, {setting_.file, std::move(to_forward_), setting_.is_current, shown});
+  const auto added = forwarder_.add(request, setting_.file, shown);
   if (added) return true;
   request->last = {added.error(), Verdict::repeat};
   request->step = Step::done;
@@ -266,7 +273,7 @@ void LocalRound::end_attempts(Request& request) {
 }
 
 void LocalRound::start_change(Request& request) {
-  FileView view = make_view(request);
+  auto view = make_view(request);
   const auto call = resolve_change(request.asked, view);
   if (!call) return finish(request, call.error());
   // Even the first attempt is conditional, because it may run after a later change.
@@ -349,7 +356,7 @@ void LocalRound::start(const ReleaseLease&, Request& request) {
 
 // A page shows only durable payments, so it has no level to wait for.
 void LocalRound::start(const FollowPayments& asked, Request& request) {
-  FileView view = make_view(request);
+  auto view = make_view(request);
   auto page = LocalReader{file_, view, search_time(request)}.follow(asked, request.cursor);
   request.step = !page && setting_.step == Step::read ? Step::statement : Step::done;
   if (!page && page.error().code == Code::undone) page = without_retry(page.error());
@@ -369,7 +376,7 @@ void LocalRound::start(const Kind& asked, Request& request) {
   if constexpr (std::is_same_v<typename Kind::Answer, Done>) {
     start_change(request);
   } else {
-    FileView view = make_view(request);
+    auto view = make_view(request);
     auto answer = as_answer(LocalReader{file_, view, search_time(request)}.read(asked));
     if (!view.is_postponed()) return finish(request, std::move(answer));
     request.step = Step::search;
@@ -398,7 +405,7 @@ void LocalRound::run(Requests requests) {
     if (may_block) await_forwarded();
     const Position shown = std::exchange(request->awaited, {});
     start_attempt(*request, shown);
-    if (to_forward_ && try_forward(request, shown)) continue;
+    if (std::exchange(is_for_forwarder_, false) && try_forward(request, shown)) continue;
     if (!forwarded_.empty() && !forwarded_.back().request)
       forwarded_.back().request = request;
     else

@@ -1,7 +1,8 @@
 // The attempts of one batch in one file of a book on this host. One thread.
 //
 // On a leader, a change commits at `memory`, and its answer then waits in Step::level. A follower
-// leaves its transfers to the TransferForwarder, and forwards the batch's other changes together.
+// leaves its transfers to the TransferForwarder, unless the leader has sent them back for a search
+// of the history. It forwards those and the batch's other changes together.
 //
 // A host of a cluster may be out of date, so only its commits and recorded refusals are trusted at
 // once. Every other answer comes from a round that a majority has confirmed as current.
@@ -11,7 +12,8 @@
 
 #include "api/fetched_payments.h"
 #include "api/forward/caller.h"
-#include "client/local/local_transfer.h"
+#include "client/local/attached_book.h"
+#include "service/execute/transfer_steps.h"
 
 namespace casbook::client {
 
@@ -74,6 +76,7 @@ class LocalRound {
   }
   Result<AnyAnswer> adopt(const AcquireLease& asked, Request& request, const Result<Grant>& grant);
   void start_transfer(Request& request);
+  void forward_resolved(Request& request, const std::shared_ptr<service::NamedTransfer>& transfer);
   void start_change(Request& request);
   void end_attempts(Request& request);
   void start_attempt(Request& request, Position shown);
@@ -88,7 +91,7 @@ class LocalRound {
   void await_forwarded();
   api::CallOptions forwarding_of(const Request& request) const;
   std::chrono::milliseconds search_time(const Request& request) const;
-  FileView make_view(const Request& request) const;
+  service::FileView make_view(const Request& request) const;
 
   const RoundContext setting_;
   AttachedFile& file_;
@@ -97,7 +100,7 @@ class LocalRound {
   const bool is_forwarded_;
   const int64_t begun_ns_ = base::boot_clock_ns();
   std::vector<Forwarded> forwarded_;
-  std::unique_ptr<LocalTransfer> to_forward_;  // of the attempt that has just been started
+  bool is_for_forwarder_ = false;  // the attempt that has just been started
   api::FetchedPayments fetched_;
 };
 

@@ -1,6 +1,6 @@
 #include "client/local/receipt_ring.h"
 
-#include "client/calls/kept_transfer.h"
+#include "client/calls/transfer_run.h"
 
 namespace casbook::client {
 

@@ -10,10 +10,7 @@ namespace casbook::client {
 namespace {
 
 // The leader has to answer these within a round's timeout, even if each needs its disk.
-constexpr size_t kUnansweredTransfersMax = 8 * api::kPayCallPaymentsMax;
-constexpr size_t kResolvedTransfersMax = 4096;
-// The thread sleeps for less than this while it has a batch.
-constexpr std::chrono::milliseconds kKeptDeadlineLead{20};
+constexpr size_t kUnansweredTransfersMax = 8 * service::kBatchTransfersMax;
 // While the thread polls its connection, it notices this late that earlier answers have been
 // applied.
 constexpr std::chrono::milliseconds kAppliedPollPeriod{2};
@@ -36,23 +33,16 @@ Result<void> TransferForwarder::start_thread() {
 void TransferForwarder::stop() {
   Lock lock(mutex_);
   must_stop_ = true;
-  has_room_.notify_all();
   wake(lock);
   if (thread_.joinable()) thread_.join();
   lock.lock();
-  open_ = {};
+
   waiting_.clear();
   sent_.clear();
 }
 
-ForwardedBatch* TransferForwarder::find_open(const FilePtr& file, bool is_confirmed) const {
-  ForwardedBatch* const batch = open_[is_confirmed];
-  return batch && batch->file() == file && !batch->is_full() ? batch : nullptr;
-}
-
-ForwardedBatch& TransferForwarder::open_batch(const FilePtr& file, Position stamp,
-                                              bool is_confirmed) {
-  return *(open_[is_confirmed] = &waiting_.emplace_back(file, stamp, is_confirmed));
+ForwardedBatch* TransferForwarder::find_open() {
+  return waiting_.empty() || waiting_.back().is_full() ? nullptr : &waiting_.back();
 }
 
 // It returns false, and so does try_keep() until the next add().
@@ -63,27 +53,22 @@ bool TransferForwarder::stop_keeping() {
 
 // At `memory`, the dispatcher has not made room for the outcome yet.
 bool TransferForwarder::try_keep(const Backend::Submission& sent) {
-  if (!is_on_follower_.load_relaxed() || !sent.tag || level_ == Level::memory ||
-      sent.timeout <= kKeptDeadlineLead || !is_one_of<Transfer>(sent.request))
+  if (!is_on_follower_.load_relaxed() || level_ == Level::memory || !TransferRun::can_keep(sent))
     return false;
-  const auto taken = attached_.try_take_session();
-  if (!taken) return false;
-  const FilePtr& file = taken->pooled->file;
-  const auto* const resolved = taken->pooled->names->try_resolve(std::get<Transfer>(sent.request));
-  // Only a follower's book has no openings that a failover could drop.
-  if (api::role_of(*file->core) != arena::ReplicaRole::following) return stop_keeping();
-  if (!resolved) return false;
   Lock lock(mutex_);
   if (keeps_none_) return false;
-  ForwardedBatch* batch = find_open(file, false);
+  ForwardedBatch* batch = find_open();
   if (!batch) {
+    // In any other role, the book leads or lags, and its last position would be a stale stamp.
+    const FilePtr file = attached_.known_file();
+    if (!file || api::role_of(*file->core) != arena::ReplicaRole::following) return stop_keeping();
     const Position stamp = log::last_position(file->core->store);
     if (file->core->has_moved()) return stop_keeping();
-    batch = &open_batch(file, stamp, false);
+    batch = &waiting_.emplace_back(file, stamp);
   }
-  batch->add_kept(sent, *resolved);
+  const bool is_kept = batch->try_keep(sent);
   wake_if_due(lock);
-  return true;
+  return is_kept;
 }
 
 void TransferForwarder::return_kept(bool is_last) {
@@ -93,29 +78,19 @@ void TransferForwarder::return_kept(bool is_last) {
     for (ForwardedBatch& batch : *batches) batch.return_kept(*listener_);
 }
 
-Result<void> TransferForwarder::add(const RequestPtr& request, Resolved resolved) {
-  auto& [file, transfer, is_confirmed, stamp_min] = resolved;
+Result<void> TransferForwarder::add(const RequestPtr& request, const FilePtr& file,
+                                    Position stamp_min) {
   Lock lock(mutex_);
   if (must_stop_) return {};
   if (auto started = start_thread(); !started) return started;
   const Position stamp = request->stamp;
   is_on_follower_.store_relaxed(true);
-  if (!can_share_call(*transfer)) {
-    waiting_.emplace_back(file, stamp, is_confirmed).add_alone(request, std::move(transfer));
-  } else {
-    ForwardedBatch* const open = find_open(file, is_confirmed);
-    const bool fits = open && stamp_min <= open->stamp() && open->stamp() <= stamp;
-    (fits ? *open : open_batch(file, stamp, is_confirmed)).add(request, std::move(transfer));
-  }
-  ++resolved_count_;
+  ForwardedBatch* const open = find_open();
+  const bool fits =
+      open && open->file() == file && stamp_min <= open->stamp() && open->stamp() <= stamp;
+  (fits ? *open : waiting_.emplace_back(file, stamp)).add(request);
   wake_if_due(lock);
   return {};
-}
-
-// Bounded by the deadlines of the batches.
-void TransferForwarder::await_room() {
-  Lock lock(mutex_);
-  has_room_.wait(lock, [this] { return resolved_count_ < kResolvedTransfersMax || must_stop_; });
 }
 
 // The caller judges its calls by one book, and the next file may belong to another.
@@ -151,25 +126,23 @@ void TransferForwarder::submit_waiting() {
   const int64_t now_ns = base::monotonic_ns();
   for (Batches* batches : {&sent_, &waiting_})
     for (ForwardedBatch& batch : *batches)
-      if (batch.kept_deadline_ns() <= now_ns + bounded_ns(kKeptDeadlineLead))
-        batch.return_kept(*listener_);
+      if (batch.due_ns() <= now_ns) batch.return_kept(*listener_);
   while (may_send_next() || (!waiting_.empty() && waiting_.front().has_expired(now_ns))) {
     ForwardedBatch& batch = waiting_.front();
     batch.submit(caller_, now_ns);
-    std::ranges::replace(open_, &batch, nullptr);
+
     unanswered_count_ += batch.size();
     sent_.splice(sent_.end(), waiting_, waiting_.begin());
   }
 }
 
 void TransferForwarder::finish(Batches::iterator batch) {
-  batch->read_answers();
+  batch->read_outcomes();
   Batches done;
   Lock lock(mutex_);
   batch->complete_kept(*listener_);
   done.splice(done.end(), sent_, batch);
-  resolved_count_ -= batch->count_resolved();
-  has_room_.notify_all();
+
   lock.unlock();
   backend_.start(batch->finish_requests());
 }

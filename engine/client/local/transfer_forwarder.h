@@ -8,7 +8,6 @@
 // A batch that has its answer, and waits for the disks, holds up no other.
 #pragma once
 
-#include "base/condition.h"
 #include "client/local/forwarded_batch.h"
 
 namespace casbook::client {
@@ -22,22 +21,14 @@ class TransferForwarder {
   // Drops the batches that are under way.
   void stop();
 
-  // Resolves a tagged transfer on the caller's thread, and keeps it. Returns false if the host
-  // leads, or if the transfer needs a round.
+  // Keeps a submitted transfer. Returns false if the host leads, or if it has to be a request.
   bool try_keep(const Backend::Submission& sent);
   // Works like Backend::return_kept().
   void return_kept(bool is_last);
 
-  struct Resolved {
-    const FilePtr& file;
-    std::unique_ptr<LocalTransfer> transfer;
-    bool is_confirmed;
-    Position stamp_min;  // A lower stamp would be stale. The request has the highest one.
-  };
-  // Sends the request, and passes it back to the backend with the result. Errors: no_memory.
-  Result<void> add(const RequestPtr& request, Resolved resolved);
-  // Waits while the requests that add() has taken occupy much memory.
-  void await_room();
+  // Sends the request, and passes it back to the backend with the result. A stamp below `stamp_min`
+  // would be stale, and the request has the highest one. Errors: no_memory.
+  Result<void> add(const RequestPtr& request, const FilePtr& file, Position stamp_min);
 
  private:
   using Lock = std::unique_lock<std::mutex>;
@@ -45,8 +36,7 @@ class TransferForwarder {
 
   Result<void> start_thread();
   bool stop_keeping();
-  ForwardedBatch* find_open(const FilePtr& file, bool is_confirmed) const;
-  ForwardedBatch& open_batch(const FilePtr& file, Position stamp, bool is_confirmed);
+  ForwardedBatch* find_open();
   bool may_send_next() const;
   void wake_if_due(Lock& lock);
   void wake(Lock& lock);
@@ -69,12 +59,9 @@ class TransferForwarder {
   std::mutex mutex_;
   std::thread thread_;  // It starts at its first request.
   arena::OsFile wake_event_;
-  Batches waiting_;
-  std::array<ForwardedBatch*, 2> open_{};  // among those, by whether they are confirmed
-  Batches sent_;                           // Only the thread changes the list.
-  size_t unanswered_count_ = 0;            // of the members of sent_
-  size_t resolved_count_ = 0;              // of the members of both lists
-  base::Condition has_room_;
+  Batches waiting_;              // The last one is open unless it is full.
+  Batches sent_;                 // Only the thread changes the list.
+  size_t unanswered_count_ = 0;  // of the members of sent_
   bool is_asleep_ = false;
   std::shared_ptr<api::Core> sleeping_in_;  // Only this file's futex wakes the thread.
   bool keeps_none_ = false;

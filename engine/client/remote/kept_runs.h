@@ -2,14 +2,13 @@
 //
 //   open --full, or its turn--> waiting --the client's thread--> sent --answered--> receipts
 //
-// A transfer becomes a request only if anything but a receipt comes back, or if it may have to end
-// before its answer. No timer delays a run. One that is not full waits only while several others of
-// that kind lack their answers.
+// No timer delays a run. One that is not full waits only while several others of that kind lack
+// their answers.
 #pragma once
 
 #include <list>
 
-#include "client/calls/backend.h"
+#include "client/calls/transfer_run.h"
 #include "client/remote/remote_attempts.h"
 
 namespace casbook::client {
@@ -27,29 +26,11 @@ class KeptRuns {
   int64_t send_due(RemoteAttempts& attempts);
 
  private:
-  struct Member {
-    uint64_t tag = 0;
-    int64_t began_ns = 0;
-    std::chrono::milliseconds timeout{};
-    RequestPtr request{};  // once it is no longer kept
-  };
-  struct Run {
-    std::string bytes;
-    std::vector<uint32_t> ends;
-    std::vector<Member> members;
-    int64_t deadline_ns = kNever;  // the earliest of its kept members
+  struct Run : TransferRun {
     std::vector<GatewayReply> replies;
-    bool is_returned = false;
-
-    bool is_full() const;
-    RequestPtr make_request(size_t index) const;
   };
   using Runs = std::list<Run>;
 
-  // The caller of these three holds the mutex.
-  void return_waiting(Run& run);
-  void return_sent(Run& run);
-  void return_member(Run& run, size_t index);
   bool has_ended(const Run& run, bool is_sent);
   void finish(Runs::iterator run, RemoteAttempts& attempts);
 

@@ -4,10 +4,10 @@
 #include "api/attempts.h"
 #include "api/forward/session_forwarding.h"
 #include "book/file_block.h"
-#include "client/local/local_transfer.h"
 #include "client/service/final_attempts.h"
 #include "client/service/local_service.h"
 #include "log/log_reader.h"
+#include "service/execute/transfer_steps.h"
 #include "service/requests/refusal_codes.h"
 
 namespace casbook::client {
@@ -96,7 +96,7 @@ Result<void> LocalService::send_stamped(service::RequestStep requests, bool is_l
 Result<void> LocalService::send(service::RequestStep requests, bool is_list, Until until,
                                 std::span<Receipt> receipts) {
   View view(*this);
-  const TransferSteps steps{requests, is_list};
+  const service::TransferSteps steps{requests, is_list};
   if (auto resolved = steps.resolve_terms(view); !resolved) return resolved.error();
   const auto paid = steps.commit(session(), until, receipts);
   if (paid) return steps.complete(book_, receipts);
@@ -110,7 +110,7 @@ Result<std::vector<Receipt>> LocalService::submit(service::RequestStep requests,
   const auto attempt = [&] {
     std::ranges::copy(given, requests.begin());
     View view(*this);
-    const auto resolved = TransferSteps{requests, is_list}.resolve_names(view);
+    const auto resolved = service::TransferSteps{requests, is_list}.resolve_names(view);
     return resolved ? send_stamped(requests, is_list, level_.until_in(book_), receipts) : resolved;
   };
   const auto done = make_final(*this, given, attempt(), attempt);
@@ -167,7 +167,7 @@ Result<Receipt> LocalService::finish_step(service::RequestStep step, Result<Rece
   if (answer || answer.error().recorded) return answer;
   answer = make_row_final(*this, step, std::move(answer), [&] {
     View view(*this);
-    const auto resolved = TransferSteps{step, step.size() > 1}.resolve_names(view);
+    const auto resolved = service::TransferSteps{step, step.size() > 1}.resolve_names(view);
     return resolved ? send_step(step) : resolved.error();
   });
   if (answer || answer.error().recorded || !service::is_declined(answer.error())) return answer;
@@ -215,7 +215,7 @@ void LocalService::submit_pipeline(std::span<const service::RequestStep> steps,
     service::NamedRequest& last = steps[i].back();
     if (last.findings.is_prepared) continue;
     View view(*this);
-    const TransferSteps transfer{steps[i], steps[i].size() > 1};
+    const service::TransferSteps transfer{steps[i], steps[i].size() > 1};
     if (const auto resolved = transfer.resolve_names(view); !resolved) {
       if (i == 0) return answers.push_back(finish_step(steps[0], resolved.error()));
       steps = steps.first(i);

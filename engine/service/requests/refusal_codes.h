@@ -21,4 +21,13 @@ inline bool is_declined(const Error& error) {
   return is_refusal_code(error.code) && error.reason != base::Reason::retry_useless;
 }
 
+// Returns whether the cause of the error ends without any action by the caller.
+inline bool is_temporary(const Error& error) {
+  // The request's own `wait` applies to a lease.
+  if (error.code == Code::lease_held || error.reason == base::Reason::retry_useless) return false;
+  return code_is_transient(error.code) || error.reason == base::Reason::awaiting_growth ||
+         error.reason == base::Reason::fetching_history || error.code == Code::sessions_full ||
+         error.code == Code::attachments_full;
+}
+
 }  // namespace casbook::service

@@ -97,24 +97,8 @@ TEST(CallBytes, OfAPaymentNeverChange) {
             "01");              // keeps its order
 }
 
-TEST(CallBytes, OfRequestsNeverChangeAndCanBeWrittenOneByOne) {
-  const Payment payments[] = {Payment(payment_id("a")), Payment(payment_id("b"))};
-  const PaymentTerms hold{.kind = PaymentKind::hold, .ttl = 2ms};
-  api::RequestsWriter writer;
-  writer.add(payments[0], {});
-  writer.add(payments[1], hold);
-  EXPECT_EQ(hex(writer.encode()),
-            hex(api::encode_call(api::RequestsCall{{payments}, {{1, hold}}})));
-  EXPECT_EQ(hex(writer.encode()),
-            "1a02"                      // RequestsCall, with two payments
-            "030161000000000000000000"  // the first, which has only an ID
-            "030162000000000000000000"  // the second
-            "0101"                      // terms for one, which is the second
-            "03"                        // a hold
-            "0010" +
-                std::string(32, '0') +  // without a related ID
-                "04"                    // its TTL
-                "0000000000");          // and no other terms
+TEST(CallBytes, OfABatchNeverChange) {
+  EXPECT_EQ(hex(api::encode_call(api::BatchCall{"ab"})), "1a026162");
 }
 
 TEST(CallBytes, KeepEveryFormOfAnId) {
@@ -363,73 +347,6 @@ TEST_F(RepeatedCall, OfADowngradeKeepsItsOwnHolder) {
   const Grant reentered = must(run(own))[0];
   EXPECT_EQ(reentered.lease, share);
   EXPECT_EQ(reentered.count, 2u);
-}
-
-// --- separate requests ---
-
-class SeparateRequests : public LeaseBook {
- protected:
-  template <class Call>
-  Result<typename Call::Answer> run(const Call& call, uint8_t flags = 0) {
-    Bytes answer;
-    api::run_call({session_, {.position = stamp_.value, .flags = flags}}, call, answer);
-    return api::decode_answer<typename Call::Answer>(answer);
-  }
-  Payment transfer(const char* id, Account from, Amount amount) const {
-    return Payment(payment_id(id)).debit(from, amount).credit(payee_, amount);
-  }
-  std::vector<Code> run_for_codes(const api::RequestsCall& call, uint8_t flags = 0) {
-    std::vector<Code> codes;
-    for (const Result<Receipt>& answer : must(run(call, flags))) codes.push_back(code_of(answer));
-    return codes;
-  }
-
-  const Account payer_ = small_.open_with("payer", 100);
-  Position stamp_;
-};
-
-TEST_F(SeparateRequests, RunInTheirOrderAndAreRefusedOneByOne) {
-  const Payment payments[] = {Payment(payment_id("hold")).debit(payer_, 60),
-                              transfer("too much", payer_, 50),
-                              transfer("sale", payer_, 20),
-                              transfer("no hold", payer_, 1),
-                              transfer("invalid", payer_, -1),
-                              transfer("the rest", payer_, 80),
-                              Payment(payment_id("back"))};
-  const api::RequestsCall call{{payments},
-                               {{0, {.kind = PaymentKind::hold, .ttl = kLong}},
-                                {2, {.kind = PaymentKind::capture, .related = payment_id("hold")}},
-                                {3, {.kind = PaymentKind::capture, .related = payment_id("none")}},
-                                {6, {.kind = PaymentKind::refund, .related = payment_id("sale")}}}};
-  const std::vector codes{
-      kDone, Code::insufficient_available, kDone, Code::hold_missing, Code::bad_argument, kDone,
-      kDone};
-  EXPECT_EQ(run_for_codes(call), codes);
-  EXPECT_EQ(run_for_codes(call, base::kCallMayHaveRun), codes);
-  EXPECT_EQ(small_.available(payer_), 20);
-  EXPECT_EQ(small_.available(payee_), 80);
-}
-
-TEST_F(SeparateRequests, CompareTheirStampWithTheFloorOfEachId) {
-  stamp_ = book_.position();
-  must(run(api::EndAttemptsCall{payment_id("ended")}));
-  must(run(api::EndAttemptsCall{payment_id("ended hold")}));
-  const Payment payments[] = {transfer("ended", payer_, 1),
-                              Payment(payment_id("ended hold")).debit(payer_, 2)};
-  const api::RequestsCall call{{payments}, {{1, {.kind = PaymentKind::hold, .ttl = kLong}}}};
-  for (const Result<Receipt>& answer : must(run(call, base::kCallIsStamped)))
-    EXPECT_TRUE(!answer && answer.error().reason == base::Reason::stale_stamp);
-  EXPECT_EQ(small_.available(payer_), 100);
-  stamp_ = book_.position();
-  EXPECT_EQ(run_for_codes(call, base::kCallIsStamped), (std::vector{kDone, kDone}));
-}
-
-TEST_F(SeparateRequests, WithTermsAtInvalidIndexesAreRefusedAsDamaged) {
-  const Payment payments[] = {transfer("first", payer_, 1), transfer("second", payer_, 1)};
-  EXPECT_EQ(code_of(run(api::RequestsCall{{payments}, {{2}}})), Code::damaged);
-  EXPECT_EQ(code_of(run(api::RequestsCall{{payments}, {{1}, {1}}})), Code::damaged);
-  EXPECT_EQ(code_of(run(api::RequestsCall{{payments}, {{1}, {0}}})), Code::damaged);
-  EXPECT_EQ(small_.available(payer_), 100);
 }
 
 // --- the runner ---

@@ -12,11 +12,12 @@ using base::CallBatch;
 using base::CallHead;
 
 CallRunner::CallRunner(std::shared_ptr<Core> core, uint64_t term, StartThread start_thread,
-                       AnswerLate answer_late)
+                       AnswerLate answer_late, ExecuteBatch execute_batch)
     : core_(std::move(core)),
       term_(term),
       start_thread_(std::move(start_thread)),
       answer_late_(std::move(answer_late)),
+      execute_batch_(std::move(execute_batch)),
       book_(BookAccess::pin(core_)) {}
 
 CallRunner::~CallRunner() {
@@ -79,7 +80,10 @@ void CallRunner::run_one(Result<Session>& session, const CallHead& head,
   answer.reserve(base::kCallCostUnitBytes + body.size() / 2);
   auto call = session ? decode_call(body) : Result<AnyCall>(session.error());
   const CallEnd end =
-      call ? run_in_order(answers.link, {*session, head}, *call, answer) : CallEnd::answered;
+      call ? run_in_order(answers.link,
+                          {.session = *session, .head = head, .execute_batch = &execute_batch_},
+                          *call, answer)
+           : CallEnd::answered;
   base::fault_point(base::FaultPoint::forward_after_run);
   Result<void> refusal = call ? Result<void>() : call.error();
   if (end == CallEnd::must_wait) {

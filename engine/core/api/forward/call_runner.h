@@ -27,7 +27,7 @@ class CallRunner {
   using AnswerLate = std::function<void(base::CallBatch&& answers)>;
 
   CallRunner(std::shared_ptr<Core> core, uint64_t term, StartThread start_thread,
-             AnswerLate answer_late);
+             AnswerLate answer_late, ExecuteBatch execute_batch = {});
   // Cancels the waiters, and waits for their threads.
   ~CallRunner();
   CallRunner(const CallRunner&) = delete;
@@ -72,6 +72,7 @@ class CallRunner {
   const uint64_t term_;
   const StartThread start_thread_;
   const AnswerLate answer_late_;
+  const ExecuteBatch execute_batch_;
   Book book_;
 
   std::mutex mutex_;  // of what is below. No call runs under it.

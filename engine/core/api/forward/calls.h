@@ -236,20 +236,17 @@ struct AbandonCall {
   CASBOOK_CALL_FIELDS(of.name, of.owner_id)
 };
 
-// Separate requests of any kind that has a payment ID. The receipts have no balances.
-struct RequestsCall {
-  using Answer = PayCall::Answer;
-  struct Terms {
-    uint32_t index = 0;  // of the payment
-    PaymentTerms terms;
-    CASBOOK_CALL_FIELDS(of.index, of.terms)
+// A client's transfers with their names, in bytes that only the executor above this layer reads.
+struct BatchCall {
+  struct Answer {
+    std::string bytes{};
+    // Each outcome is in the log, so it holds once it is durable, even from a deposed leader.
+    bool is_all_recorded = false;
+    CASBOOK_CALL_FIELDS(of.bytes, of.is_all_recorded)
   };
-  PaymentList payments;      // at most kPayCallPaymentsMax
-  std::vector<Terms> terms;  // of those that are not plain, in their order
-  CASBOOK_CALL_FIELDS(of.payments, of.terms)
+  std::string bytes;
+  CASBOOK_CALL_FIELDS(of.bytes)
 };
-
-#undef CASBOOK_CALL_FIELDS
 
 // The order is part of the wire, so add at the end only.
 using AnyCall = std::variant<PayCall, CompoundCall, VoidCall, ExpireHoldsCall, ForgetRefundsCall,
@@ -257,7 +254,7 @@ using AnyCall = std::variant<PayCall, CompoundCall, VoidCall, ExpireHoldsCall, F
                              ConfigureCall, AcquireCall, RenewCall, ReleaseCall, FreeCall,
                              DowngradeCall, PermitsCall, RevokeCall, LeaseStatusCall, LeaseStepCall,
                              ReopenAccountCall, FileBlocksCall, EndAttemptsCall, AwaitTurnCall,
-                             UseTurnCall, AbandonCall, EndTurnCall, RequestsCall>;
+                             UseTurnCall, AbandonCall, EndTurnCall, BatchCall>;
 
 Bytes encode_call(const AnyCall& call);
 // Errors: format_newer if it is a call of a later release; damaged.
@@ -280,30 +277,5 @@ Result<T> first_answer(Result<std::vector<T>> answers) {
     return base::error_of(Code::outcome_unknown, "the leader's answer is empty");
   return std::move(answers->front());
 }
-
-// Encodes a RequestsCall one request at a time, so that a caller need not keep the requests.
-class RequestsWriter {
- public:
-  // The limit on bytes keeps the call far below the size of a frame.
-  bool is_full() const {
-    constexpr size_t kBytesMax = base::kCallBodyBytesMax / 8;
-    return payments_.count == kPayCallPaymentsMax || payments_.size + terms_.size >= kBytesMax;
-  }
-  // If this throws, the call is unchanged. Preconditions: it is not full, and each posting has a
-  // side. The leader refuses any other defect for its request alone.
-  void add(const Payment& payment, const PaymentTerms& terms);
-  // Returns what encode_call() returns for these requests.
-  Bytes encode() const;
-
- private:
-  struct List {
-    Bytes bytes;  // Only the first `size` belong to the items.
-    size_t size = 0;
-    size_t count = 0;
-  };
-
-  List payments_;
-  List terms_;
-};
 
 }  // namespace casbook::api

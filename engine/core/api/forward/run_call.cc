@@ -38,17 +38,11 @@ Error malformed_payment() {
 
 bool keeps_order(const base::CallHead& head) { return (head.flags & base::kCallKeepsOrder) != 0; }
 
-bool has_ordered_terms(const RequestsCall& call) {
-  const auto& terms = call.terms;
-  return terms.empty() || (terms.back().index < call.payments.items.size() &&
-                           std::ranges::adjacent_find(terms, std::greater_equal(),
-                                                      &RequestsCall::Terms::index) == terms.end());
-}
-
 // Returns whether a result reports nothing but commits of the call itself. A deposed leader's
 // commit reaches no majority, so such a result needs no confirmation round.
 bool is_own_commit(const Error& error) { return error.recorded && !error.replayed; }
 bool is_own_commit(const Receipt& receipt) { return !receipt.replayed; }
+bool is_own_commit(const BatchCall::Answer& answer) { return answer.is_all_recorded; }
 bool is_own_commit(const auto& /*any other answer*/) { return false; }
 template <class T>
 bool is_own_commit(const Result<T>& result);
@@ -96,30 +90,9 @@ class CallExecution {
     return check_answers(std::move(answers));
   }
 
-  Result<RequestsCall::Answer> operator()(const RequestsCall& call) {
-    const auto payments = call.payments.items;
-    if (payments.size() > kPayCallPaymentsMax) return too_many_payments();
-    if (!has_ordered_terms(call)) return malformed_payment();
-    RequestsCall::Answer answers(payments.size(), Receipt{});
-    size_t next = 0;
-    const auto pay_plain_ones = [&](size_t end) {
-      if (next != end)
-        session_.pay_batch(payments.subspan(next, end - next), std::span(answers).subspan(next));
-      next = end + 1;
-    };
-    for (const auto& [index, terms] : call.terms) {
-      pay_plain_ones(index);
-      const auto request = book::Compound::of_one(payments[index], terms);
-      if (auto paid = impl_.submit(request, {.timeout = {}}, {&*answers[index], 1}); !paid)
-        answers[index] = paid.error();
-    }
-    pay_plain_ones(payments.size());
-    for (Result<Receipt>& answer : answers) {
-      if (!answer) continue;
-      answer->balances_known = false;
-      answer->balance_count = 0;
-    }
-    return check_answers(std::move(answers));
+  Result<BatchCall::Answer> operator()(const BatchCall& call) {
+    if (!context_.execute_batch || !*context_.execute_batch) return incomplete_call("executor");
+    return (*context_.execute_batch)(call.bytes, context_);
   }
 
   Result<CompoundCall::Answer> operator()(const CompoundCall& call) {

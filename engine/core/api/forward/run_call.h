@@ -1,12 +1,17 @@
 // Carries out one forwarded call in a session of the leader, at the level `memory`.
 #pragma once
 
+#include <functional>
 #include <stop_token>
 
 #include "api/forward/calls.h"
 #include "base/error.h"
 
 namespace casbook::api {
+
+struct CallContext;
+using ExecuteBatch =
+    std::function<Result<BatchCall::Answer>(std::string_view bytes, const CallContext&)>;
 
 struct CallContext {
   Session& session;  // of a book that is pinned to the leader's file
@@ -15,6 +20,7 @@ struct CallContext {
   std::optional<std::stop_token> may_wait{};
   bool* has_granted = nullptr;  // is set if the call has acquired a lease, or applied its step
   bool follows_held_up_call = false;
+  const ExecuteBatch* execute_batch = nullptr;
 };
 
 enum class CallEnd {

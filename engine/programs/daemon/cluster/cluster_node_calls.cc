@@ -1,6 +1,7 @@
 // The threads of a node that forward calls (core/api/forward/README.md).
 #include "daemon/cluster/cluster_node.h"
 #include "maintenance/host/threads.h"
+#include "service/execute/transfers.h"
 
 namespace casbook::daemon {
 
@@ -91,7 +92,8 @@ void ClusterNode::begin_runner_round(RunnerRound& round) {
     if (!runner_)
       runner_ =
           std::make_shared<api::CallRunner>(arena_->served()->core(), led_term, start_waiter,
-                                            std::bind_front(&ClusterNode::hand_to_runner, this));
+                                            std::bind_front(&ClusterNode::hand_to_runner, this),
+                                            service::make_batch_executor(arena_->served()->core()));
     round.runner = runner_;
   }
   round.is_user = round.runner || round.ended_runner;

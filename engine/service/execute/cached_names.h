@@ -1,8 +1,8 @@
 // Resolves a transfer with the ledgers and accounts that it has found before, and copies no name.
 //
-// It takes every transfer that the book can judge without help. It leaves to LocalTransfer those
+// It takes every transfer that the book can judge without help. It leaves to NamedTransfer those
 // that need a lookup or a name that the book lacks, and the wording of every refusal. Both resolve
-// their postings with service::resolve_posting(). One thread at a time.
+// their postings with resolve_posting(). One thread at a time.
 #pragma once
 
 #include <deque>
@@ -11,14 +11,17 @@
 
 #include "service/requests/account_cache.h"
 
-namespace casbook::client {
+namespace casbook::service {
+
+using client::Fence;
+using client::Transfer;
 
 class CachedNames {
  public:
   // `core` must outlive the object.
   explicit CachedNames(const api::Core& core) : core_(core), accounts_(core) {}
 
-  // Returns the request, which is valid until the next call, or null if it takes LocalTransfer. If
+  // Returns the request, which is valid until the next call, or null if it takes NamedTransfer. If
   // the kind is `payment`, the request has no terms. On a host that does not lead, its handles are
   // sound only if the file still has the role `following` afterwards.
   const PaymentRequest* try_resolve(const Transfer& transfer);
@@ -33,13 +36,13 @@ class CachedNames {
   bool try_guard(const Fence& fence);
 
   const api::Core& core_;
-  service::AccountCache accounts_;
+  AccountCache accounts_;
   std::deque<LedgerInfo> ledgers_;
   const LedgerInfo* last_ledger_ = nullptr;
   PaymentRequest request_{Payment(PaymentId{})};
 };
 
-// Returns whether LocalTransfer may get another answer than this refusal of a resolved request.
+// Returns whether NamedTransfer may get another answer than this refusal of a resolved request.
 bool may_depend_on_lookup(const PaymentRequest& request, const Error& refusal);
 
-}  // namespace casbook::client
+}  // namespace casbook::service

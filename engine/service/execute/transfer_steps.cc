@@ -1,23 +1,15 @@
-#include "client/local/local_transfer.h"
+#include "service/execute/transfer_steps.h"
 
-namespace casbook::client {
-
-bool reads_related(const AnyRequest& request) {
-  return std::ranges::any_of(transfers_of(request), [](const Transfer& one) {
-    return one.kind == PaymentKind::refund || one.kind > PaymentKind::hold ||
-           one.balanced != BalancedSide::none;
-  });
-}
+namespace casbook::service {
 
 Result<void> TransferSteps::for_each(const auto& step) const {
   for (size_t i = 0; i < members.size(); ++i)
-    if (auto done = step(members[i], i); !done)
-      return is_list ? service::at_member(done.error(), i) : done;
+    if (auto done = step(members[i], i); !done) return is_list ? at_member(done.error(), i) : done;
   return {};
 }
 
-Result<void> TransferSteps::resolve_names(service::BookView& view) const {
-  return for_each([&](service::NamedRequest& member, size_t) {
+Result<void> TransferSteps::resolve_names(BookView& view) const {
+  return for_each([&](NamedRequest& member, size_t) {
     auto resolved = resolve_postings(member, view);
     if (resolved && !member.guards.empty()) resolved = resolve_guards(member, view);
     if (resolved) name_remote_accounts(member, view.book());
@@ -25,20 +17,20 @@ Result<void> TransferSteps::resolve_names(service::BookView& view) const {
   });
 }
 
-Result<void> TransferSteps::resolve_terms(service::BookView& view) const {
-  service::NamedRequest& first = members[0];
+Result<void> TransferSteps::resolve_terms(BookView& view) const {
+  NamedRequest& first = members[0];
   if (is_list || first.has_own_id())
     return for_each([&](auto& member, size_t) { return service::resolve_terms(member, view); });
   const auto before = api::read_hold(view.book(), first.id(), first.find_slot());
   first.findings.had_hold_ended = before && before->state != HoldState::open;
-  return service::expect_no_other_holder(view.book(), first.id(), first.find_slot());
+  return expect_no_other_holder(view.book(), first.id(), first.find_slot());
 }
 
 Result<void> TransferSteps::commit(Session& session, Until until,
                                    std::span<Receipt> receipts) const {
-  const service::NamedRequest& first = members[0];
+  const NamedRequest& first = members[0];
   if (is_list || first.has_own_id())
-    return service::CommitRequest(members, is_list).submit(session, until, receipts);
+    return CommitRequest(members, is_list).submit(session, until, receipts);
   const auto hold =
       SessionAccess::impl_of(session).void_hold(first.id(), until, {}, first.find_slot());
   if (!hold) return hold.error();
@@ -53,14 +45,14 @@ Result<void> TransferSteps::complete(const Book& book, std::span<Receipt> receip
       [&](auto& member, size_t i) { return complete_receipt(book, member, receipts[i]); });
 }
 
-Result<void> LocalTransfer::resolve(FileView& view) {
+Result<void> NamedTransfer::resolve(FileView& view) {
   if (auto named = name_transfers(request_, members_); !named) return named;
-  steps_ = {{members_.data(), members_.size()}, is_one_of<Linked>(request_)};
+  steps_ = {{members_.data(), members_.size()}, client::is_one_of<client::Linked>(request_)};
   if (auto resolved = steps_.resolve_names(view); !resolved) return resolved;
   return steps_.resolve_terms(view);
 }
 
-Result<AnyAnswer> LocalTransfer::commit(Session& session) {
+Result<AnyAnswer> NamedTransfer::commit(Session& session) {
   CASBOOK_ASSERT(!members_.empty());
   boost::container::small_vector<Receipt, 1> room(members_.size());
   const std::span receipts(room.data(), room.size());
@@ -68,39 +60,30 @@ Result<AnyAnswer> LocalTransfer::commit(Session& session) {
   return paid ? answer(receipts) : explain(paid.error());
 }
 
-std::optional<PaymentId> LocalTransfer::find_voided_hold() const {
-  CASBOOK_ASSERT(!members_.empty());
-  return members_[0].has_own_id() ? std::nullopt : std::optional(members_[0].id());
-}
-
-const book::Compound& LocalTransfer::compound() {
+const book::Compound& NamedTransfer::compound() {
   CASBOOK_ASSERT(!members_.empty());
   if (!commit_request_) commit_request_.emplace(steps_.members, steps_.is_list);
   return commit_request_->compound();
 }
 
-AnyAnswer LocalTransfer::answer(const HoldInfo& voided) const {
-  return Paid{voided.ended, voided.ended_ms, members_[0].findings.had_hold_ended};
-}
-
-Error LocalTransfer::explain(const Error& refusal) const {
-  const service::NamedRequest& refused = steps_.find_refused(refusal);
+Error NamedTransfer::explain(const Error& refusal) const {
+  const NamedRequest& refused = steps_.find_refused(refusal);
   Error error = name_refused_account(refused, explain_refusal(refused, refusal));
   error.account.reset();  // A gateway does not send it.
   return error;
 }
 
-Result<AnyAnswer> LocalTransfer::answer(std::span<Receipt> receipts) const {
-  if (auto whole = steps_.complete(file_.book, receipts); !whole) return whole.error();
-  std::vector<Paid> all;
+Result<AnyAnswer> NamedTransfer::answer(std::span<Receipt> receipts) const {
+  if (auto whole = steps_.complete(book_, receipts); !whole) return whole.error();
+  std::vector<client::Paid> all;
   for (size_t i = 0; i < receipts.size(); ++i) {
     const Receipt& receipt = receipts[i];
-    const Paid paid{receipt.position, receipt.time_ms, receipt.replayed, receipt.moved,
-                    receipt.moved ? members_[i].findings.scale : 0};
+    const client::Paid paid{receipt.position, receipt.time_ms, receipt.replayed, receipt.moved,
+                            receipt.moved ? members_[i].findings.scale : 0};
     if (!steps_.is_list) return AnyAnswer(paid);
     all.push_back(paid);
   }
   return AnyAnswer(std::move(all));
 }
 
-}  // namespace casbook::client
+}  // namespace casbook::service

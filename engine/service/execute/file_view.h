@@ -4,30 +4,32 @@
 #include <forward_list>
 
 #include "api/fetched_payments.h"
-#include "client/local/attached_book.h"
+#include "api/history_client.h"
 #include "service/execute/account_changes.h"
 #include "service/requests/resolver.h"
 
-namespace casbook::client {
+namespace casbook::service {
 
-class FileView final : public service::BookView,
-                       public service::AccountSource,
-                       private api::HistorySource {
+class FileView final : public BookView, public AccountSource, private api::HistorySource {
  public:
   // With a `search_time` of 0, the view never blocks, and is postponed if it needs the history.
   // It looks into `fetched`, which is of the same file, before it asks the daemon for a record.
-  FileView(const AttachedFile& file, bool is_forwarded, std::chrono::milliseconds search_time,
-           const api::FetchedPayments* fetched = nullptr)
-      : file_(file), is_forwarded_(is_forwarded), search_time_(search_time), fetched_(fetched) {}
+  FileView(const Book& book, const api::Core& core, bool is_forwarded,
+           std::chrono::milliseconds search_time, const api::FetchedPayments* fetched = nullptr)
+      : book_(book),
+        core_(core),
+        is_forwarded_(is_forwarded),
+        search_time_(search_time),
+        fetched_(fetched) {}
 
-  const Book& book() const override { return file_.book; }
+  const Book& book() const override { return book_; }
   Result<uint32_t> find_scale(const std::string& ledger) override;
   Result<const LedgerInfo*> find_ledger(std::string_view name) override;
-  Result<Account> find_account(const service::NamedPosting& posting) override;
+  Result<Account> find_account(const NamedPosting& posting) override;
   Result<AccountInfo> describe_account(const std::string& id) override;
   Result<api::FoundPayment> find_payment(const api::PaymentSelector& selector) override;
   bool is_postponed() const override { return is_postponed_; }
-  bool must_see_related(const service::NamedRequest& request) const override {
+  bool must_see_related(const NamedRequest& request) const override {
     return request.amount.has_value();
   }
 
@@ -38,7 +40,8 @@ class FileView final : public service::BookView,
   Result<LogRecord> fetch(const PaymentId& id, Position position) override;
   Result<api::FoundPayment> search(const PaymentId& id) override;
 
-  const AttachedFile& file_;
+  const Book& book_;
+  const api::Core& core_;
   const bool is_forwarded_;
   const std::chrono::milliseconds search_time_;
   const api::FetchedPayments* const fetched_;
@@ -47,4 +50,4 @@ class FileView final : public service::BookView,
   std::forward_list<LedgerInfo> other_ledgers_;
 };
 
-}  // namespace casbook::client
+}  // namespace casbook::service

@@ -1,4 +1,4 @@
-#include "client/local/cached_names.h"
+#include "service/execute/cached_names.h"
 
 #include <memory>
 
@@ -8,7 +8,7 @@
 #include "service/requests/validation.h"
 #include "support/stored_key.h"
 
-namespace casbook::client {
+namespace casbook::service {
 
 namespace {
 
@@ -89,7 +89,7 @@ Result<Account> CachedNames::find_account(const Transfer::Leg& leg) {
   payment.reference(transfer.reference);
   for (const Transfer::Leg& leg : transfer.postings) {
     const std::string& ledger = leg.ledger.empty() ? transfer.ledger : leg.ledger;
-    if (!service::resolve_posting(leg, ledger, false, *this, payment)) return nullptr;
+    if (!resolve_posting(leg, ledger, false, *this, payment)) return nullptr;
   }
   for (const Fence& fence : transfer.guards)
     if (!try_guard(fence)) return nullptr;
@@ -103,4 +103,4 @@ bool may_depend_on_lookup(const PaymentRequest& request, const Error& refusal) {
   return request.terms.kind == PaymentKind::refund && std::ranges::count(kCodes, refusal.code) != 0;
 }
 
-}  // namespace casbook::client
+}  // namespace casbook::service

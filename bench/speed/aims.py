@@ -56,7 +56,11 @@ AIMS = [
     # The baseline is meant to be release 0.4, which the driver reaches only by URL.
     Aim("CPU of the busiest serial stage for a card request, to the baseline's indexer", "busiest_stage_us", 0.4,
         "card", "card-url", BASELINE, f"{SERIAL_PREFIX}daemon: indexer"),
+    Aim("CPU of a payment by URL, to one by name", "cpu_us", 1.6, "payments-url", "payments"),
+    Aim("Card flow by URL: rate, to that by name", "settled_rate", 0.9, "card-url", "card"),
+    Aim("Payments on a follower: rate, to that on the leader", "settled_rate", 0.9, "follower", "leader"),
     Aim("Card flow from Java: rate, to that from C++", "settled_rate", 0.7, "card-java", "card"),
+    Aim("Card flow from Java: caller's CPU, to that in C++", "caller_cpu_us", 1.4, "card-java", "card"),
     compare_rate("gateway", 2.1),
     Aim("Median time of one caller's payment, to a bare sync", "p50_ms", 1.4, "single", "single", "", "bare_sync_ms"),
     compare("p99 at 10,000 card requests a second", "p99_ms", 0.1, "card-paced"),

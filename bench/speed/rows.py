@@ -73,6 +73,7 @@ class Row:
 
 ROWS = {
     "payments": Row("Payments with tags", PURCHASES),
+    "payments-url": Row("Payments by URL", PURCHASES, Way.URL, tigerbeetle_row="payments"),
     "fee": Row("Payments with a fee", {"flow": "fee"}),
     "card": Row("Card flow", CARD),
     "card-url": Row("Card flow by URL", CARD, Way.URL, tigerbeetle_row="card"),

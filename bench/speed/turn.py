@@ -76,12 +76,15 @@ def measure_writes(ledger: Ledger, row: Row, scale: Scale, on_start: Callable[[]
     if ledger.has_changed_leader():
         sample["retries after a change of leader"] = 1
     usages = end.usages_since(start)
+    server_cpu_us = sum(usage.cpu_seconds for usage in usages) * 1e6 / count
+    caller_cpu_us = sample["caller_cpu_seconds"] * 1e6 / count
     return {**sample,
             "rate": count / sample["seconds"],
             "settle_seconds": end.seconds - start.seconds - sample["seconds"],
             "settled_rate": count / (end.seconds - start.seconds),
-            "server_cpu_us": sum(usage.cpu_seconds for usage in usages) * 1e6 / count,
-            "caller_cpu_us": sample["caller_cpu_seconds"] * 1e6 / count,
+            "server_cpu_us": server_cpu_us,
+            "caller_cpu_us": caller_cpu_us,
+            "cpu_us": server_cpu_us + caller_cpu_us,
             "written_bytes": sum(usage.written_bytes for usage in usages) / count,
             "memory_mb": memory_bytes / 1e6}
 

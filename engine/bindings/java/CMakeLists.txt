@@ -14,11 +14,13 @@ endif()
 
 set(tree ${PROJECT_BINARY_DIR}/java)
 file(RELATIVE_PATH libraries ${CMAKE_INSTALL_PREFIX}/lib/casbook ${CMAKE_INSTALL_FULL_LIBDIR})
-# Raise this when anything between the jar and native.cc changes. A library serves only the jars that have its number.
-set(java_interface 4)
+# Raise this when anything between the jar and native.cc changes, which includes the rows of service/requests/table.h.
+# A library serves only the jars that have its number.
+set(java_interface 5)
 
 add_library(casbook_jni_objects OBJECT native.cc)
-target_include_directories(casbook_jni_objects PRIVATE ${bindings} ${PROJECT_SOURCE_DIR}/include)
+target_include_directories(casbook_jni_objects PRIVATE ${PROJECT_SOURCE_DIR}/include ${core} ${engine})
+target_link_libraries(casbook_jni_objects PRIVATE Boost::headers)
 target_include_directories(casbook_jni_objects SYSTEM PRIVATE ${CASBOOK_JNI_INCLUDE} ${CASBOOK_JNI_INCLUDE}/linux)
 target_compile_definitions(casbook_jni_objects PRIVATE
   CASBOOK_VERSION="${PROJECT_VERSION}" CASBOOK_JAVA_INTERFACE=${java_interface})

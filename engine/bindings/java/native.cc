@@ -6,14 +6,17 @@
 #include <unistd.h>
 
 #include <array>
+#include <bit>
 #include <cstdint>
 #include <future>
 #include <string>
 
 #include <jni.h>
 
-#include "java/answer_encoder.h"
-#include "java/request_decoder.h"
+#include <casbook/client.h>
+
+#include "service/requests/flat.h"
+#include "service/requests/table.h"
 
 namespace casbook::java {
 namespace {
@@ -94,8 +97,12 @@ void* find_in_first_copy(const char* name) {
   return first ? dlsym(first, name) : nullptr;
 }
 
+namespace flat = service::flat;
 using client::Client;
 using client::HeldLease;
+using Outcome = client::Resolved<client::AnyAnswer>;
+
+static_assert(kHoldForever.count() == INT64_MAX, "Java sends this for an endless duration");
 
 // Callers can already go on while the rest of a large batch is collected.
 constexpr size_t kCollectedCountMax = 1024;
@@ -150,38 +157,85 @@ jbyteArray copy_to_java(JNIEnv* env, std::string_view bytes, jbyteArray spare = 
   return array;
 }
 
+Error describe_malformed() { return base::bad_argument("the jar has sent a malformed request"); }
+
+// It leaves out the handle of an account, which only a session can use.
+void append_failure(std::string& bytes, const Error& error, bool must_retry) {
+  service::Fields<Error>::visit(error, [&]<class Field>(const char*, const Field& field) {
+    if constexpr (!std::is_same_v<Field, std::optional<Account>>) flat::append(bytes, field);
+  });
+  flat::append(bytes, error.message(), must_retry);
+}
+
+// Writes what Decoder.outcome() reads. A lease becomes the address of a copy that Lease.java owns,
+// and its fences.
+void append_outcome(std::string& bytes, const Outcome& outcome) {
+  if (!outcome) {
+    flat::append(bytes, outcome.resolution);
+    return append_failure(bytes, outcome.error(), outcome.must_retry());
+  }
+  const auto append_answer = [&]<class Answer>(const Answer& answer) {
+    if constexpr (std::is_same_v<Answer, HeldLease>) {
+      auto copy = std::make_unique<HeldLease>(answer);
+      flat::append(bytes, outcome.resolution, outcome->index(), std::bit_cast<uint64_t>(copy.get()),
+                   answer.fences());
+      std::ignore = copy.release();
+    } else {
+      flat::append(bytes, outcome.resolution, outcome->index(), answer);
+    }
+  };
+  std::visit(append_answer, *outcome);
+}
+
+// Java leaves out the options that its caller has not set.
+Result<Client> open_as_encoded(std::string_view bytes) {
+  flat::Reader reader(bytes);
+  const auto read_if_set = [&](auto&... fields) {
+    bool is_set = false;
+    return ((reader.read(is_set) && (!is_set || reader.read(fields))) && ...);
+  };
+  std::string_view book;
+  client::ClientOptions of;
+  const bool is_sound = reader.read(book) &&
+                        read_if_set(of.level, of.timeout, of.queue, of.sessions, of.directory) &&
+                        reader.read_last();
+  return is_sound ? Client::open(book, of) : describe_malformed();
+}
+
 jbyteArray open_client(JNIEnv* env, jbyteArray array, jint size) {
   std::string bytes;
-  std::string book;
-  client::ClientOptions options;
   copy_from_java(env, array, size, bytes);
-  RequestDecoder(bytes).read(book, options);
-  Result<Client> opened = Client::open(book, options);
+  Result<Client> opened = open_as_encoded(bytes);
   if (!opened) {
-    AnswerEncoder(bytes).write(0, opened.error());
+    bytes = flat::encode(uint64_t{0});
+    append_failure(bytes, opened.error(), false);
     return copy_to_java(env, bytes);
   }
   auto owned = std::make_unique<Client>(std::move(*opened));
-  AnswerEncoder(bytes).write(std::bit_cast<jlong>(owned.release()));
-  return copy_to_java(env, bytes, array, size);
+  return copy_to_java(env, flat::encode(std::bit_cast<uint64_t>(owned.release())), array, size);
 }
 
-jbyteArray submit(JNIEnv* env, jlong address, jlong tag, jbyteArray array, jint size) {
+// The address of a lease to release is not among the bytes, so that no bytes can cause a crash.
+jbyteArray submit(JNIEnv* env, jlong address, jlong tag, jbyteArray array, jint size, jlong lease) {
   thread_local Scratch scratch;
   std::string& bytes = scratch.bytes;
   client::AnyRequest& request = scratch.request;
   client::Timeout timeout;
   copy_from_java(env, array, size, bytes);
-  RequestDecoder(bytes).read(timeout, request);
-  const auto ended = run_with_enough_stack([&] {
+  flat::Reader reader(bytes);
+  if (lease != 0) request = client::ReleaseLease{*std::bit_cast<const HeldLease*>(lease)};
+  const bool is_sound = lease != 0 ? reader.read(timeout) : reader.read_last(timeout, request);
+  const auto ended = run_with_enough_stack([&]() -> std::optional<Outcome> {
+    if (!is_sound) return Outcome{describe_malformed(), client::Resolution::unresolved};
     return std::bit_cast<Client*>(address)->submit(request, static_cast<uint64_t>(tag), timeout);
   });
-  if (size > kReusedBytesMax || std::holds_alternative<client::ReleaseLease>(request)) {
+  if (size > kReusedBytesMax || lease != 0) {
     request.emplace<client::Transfer>();
     std::string().swap(bytes);
   }
   if (!ended) return nullptr;
-  AnswerEncoder(bytes).write(*ended);
+  bytes.clear();
+  append_outcome(bytes, *ended);
   return copy_to_java(env, bytes, array, size);
 }
 
@@ -192,14 +246,18 @@ jbyteArray submit_loss_wait(JNIEnv* env, jlong address, jlong tag, jlong lease) 
   });
   if (!ended) return nullptr;
   std::string bytes;
-  AnswerEncoder(bytes).write(*ended);
+  append_outcome(bytes, *ended);
   return copy_to_java(env, bytes);
 }
 
 jbyteArray collect(JNIEnv* env, jlong address, jlong wait_ms) {
   const std::chrono::milliseconds wait(wait_ms);
-  std::string bytes;
-  AnswerEncoder(bytes).write(std::bit_cast<Client*>(address)->collect(wait, kCollectedCountMax));
+  const auto batch = std::bit_cast<Client*>(address)->collect(wait, kCollectedCountMax);
+  std::string bytes = flat::encode(batch.size());
+  for (const client::Completed& one : batch) {
+    flat::append(bytes, one.tag);
+    append_outcome(bytes, one.outcome);
+  }
   return copy_to_java(env, bytes);
 }
 
@@ -240,7 +298,7 @@ jclass find_native_class(JNIEnv* env) {
 
 bool register_methods(JNIEnv* env) {
   const std::array methods{describe<open_client>("open", "([BI)[B"),
-                           describe<submit>("submit", "(JJ[BI)[B"),
+                           describe<submit>("submit", "(JJ[BIJ)[B"),
                            describe<collect>("collect", "(JJ)[B"),
                            describe<cancel>("cancel", "(JJ)V"),
                            describe<close_client>("close", "(J)V"),

@@ -16,7 +16,8 @@ endif()
 add_library(casbook_python_objects OBJECT)
 casbook_add_sources(casbook_python_objects ${bindings}
   python/native/answers.cc python/native/module.cc python/native/requests.cc)
-target_include_directories(casbook_python_objects PRIVATE ${bindings} ${PROJECT_SOURCE_DIR}/include)
+target_include_directories(casbook_python_objects PRIVATE ${bindings} ${PROJECT_SOURCE_DIR}/include ${core} ${engine})
+target_link_libraries(casbook_python_objects PRIVATE Boost::headers)
 target_include_directories(casbook_python_objects SYSTEM PRIVATE ${CASBOOK_PYTHON_INCLUDE})
 set_target_properties(casbook_python_objects PROPERTIES
   POSITION_INDEPENDENT_CODE ON

@@ -36,8 +36,10 @@ public record AccountView(String id, String ledger, int scale, long availableMin
   }
 
   static AccountView read(Decoder in) {
-    return new AccountView(in.text(), in.text(), in.integer(), in.number(), in.number(),
-        in.optionalNumber(), in.optionalNumber(), in.number(), Frozen.of(in.number()), in.flag(),
+    AccountView view = new AccountView(in.text(), in.text(), in.integer(), in.signed(), in.signed(),
+        in.optionalSigned(), in.optionalSigned(), in.number(), Frozen.of(in.number()), in.flag(),
         in.time());
+    in.number(); // position
+    return view;
   }
 }

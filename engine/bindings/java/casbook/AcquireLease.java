@@ -6,8 +6,8 @@ import java.time.Duration;
 public final class AcquireLease extends Request<Lease> {
   private final String name;
   private long waitMs;
-  private Long ttlMs;
-  private Long permits;
+  private long ttlMs = DEFAULT_TTL_MS;
+  private long permits = 1;
   private String owner = "";
   private String value = "";
 
@@ -52,7 +52,7 @@ public final class AcquireLease extends Request<Lease> {
 
   @Override
   void write(Encoder out) {
-    out.text(name, "name").number(waitMs).optional(ttlMs).optional(permits);
+    out.text(name, "name").signed(ttlMs).signed(waitMs).number(permits);
     out.text(owner, "owner").text(value, "value");
   }
 }

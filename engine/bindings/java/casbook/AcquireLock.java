@@ -7,11 +7,11 @@ import java.util.Set;
 final class AcquireLock extends Request<Lease> {
   private final Set<String> names;
   private final long waitMs;
-  private final Long ttlMs;
+  private final long ttlMs;
   private final String value;
   private final List<Fence> held;
 
-  AcquireLock(Set<String> names, long waitMs, Long ttlMs, String value, List<Fence> held) {
+  AcquireLock(Set<String> names, long waitMs, long ttlMs, String value, List<Fence> held) {
     super(AnyRequest.ACQUIRE_LOCK);
     this.names = names;
     this.waitMs = waitMs;
@@ -24,8 +24,6 @@ final class AcquireLock extends Request<Lease> {
   void write(Encoder out) {
     out.number(names.size());
     names.forEach(name -> out.text(name, "name"));
-    out.number(waitMs).text(value, "value").number(held.size());
-    held.forEach(one -> out.text(one.lease(), "held").number(one.token()).number(one.epoch()));
-    out.optional(ttlMs);
+    out.signed(ttlMs).signed(waitMs).text(value, "value").list(held, Fence::write);
   }
 }

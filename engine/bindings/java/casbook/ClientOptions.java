@@ -54,7 +54,7 @@ public final class ClientOptions {
   }
 
   void write(Encoder out) {
-    out.optional(level).optional(timeoutMs).optional(queue).optional(sessions);
+    out.optional(level).optionalSigned(timeoutMs).optional(queue).optional(sessions);
     out.optional(directory, (text, to) -> to.text(text, "directory"));
   }
 }

@@ -156,29 +156,31 @@ final class Connection {
   private <T> CompletableFuture<Outcome<T>> submit(
       Request<T> request, Long timeoutMs, boolean isShared) {
     Objects.requireNonNull(request, "request");
-    Encoder out = new Encoder().optional(timeoutMs).number(request.type().number);
+    Encoder out = new Encoder().optionalSigned(timeoutMs).number(request.type().number);
     request.write(out);
     users.incrementAndGet();
     try {
       if (isClosing.get()) {
         return CompletableFuture.completedFuture(Pending.cast(CLOSED));
       }
-      if (request instanceof ReleaseLease release && !release.lease().belongsTo(library)) {
+      Lease released = request instanceof ReleaseLease release ? release.lease() : null;
+      if (released != null && !released.belongsTo(library)) {
         return CompletableFuture.completedFuture(Pending.cast(FOREIGN_LEASE));
       }
       // A lease whose release were refused would be renewed for ever.
-      if (isShared && deliveries.isFull() && request.type() != AnyRequest.RELEASE_LEASE) {
+      if (isShared && deliveries.isFull() && released == null) {
         return CompletableFuture.completedFuture(Pending.cast(FULL));
       }
       long tag = lastTag.incrementAndGet();
-      byte[] answer = library.submit(address, tag, out.bytes(), out.size());
-      if (request instanceof ReleaseLease release) {
-        leases.remove(release.lease());
+      long lease = released == null ? 0 : released.address();
+      byte[] answer = library.submit(address, tag, out.bytes(), out.size(), lease);
+      if (released != null) {
+        leases.remove(released);
       }
       return toFuture(answer, tag, isShared);
     } finally {
       leave();
-      Reference.reachabilityFence(request); // It may own a lease whose address was encoded.
+      Reference.reachabilityFence(request); // It may own a lease whose address was passed.
     }
   }
 
@@ -287,6 +289,7 @@ final class Connection {
           route(pending, outcome, batch);
         }
       }
+      in.expectEnd();
     } finally {
       deliveries.add(batch);
     }

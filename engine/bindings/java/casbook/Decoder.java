@@ -12,7 +12,7 @@ import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.function.Function;
 
-/** Reads what answer_encoder.h writes, in the format of {@link Encoder}. */
+/** Reads what native.cc writes, in the format of {@link Encoder}. */
 final class Decoder {
   private final byte[] bytes;
   private int offset;
@@ -32,6 +32,11 @@ final class Decoder {
     }
   }
 
+  long signed() {
+    long zigzag = number();
+    return (zigzag >>> 1) ^ -(zigzag & 1);
+  }
+
   int integer() {
     return (int) number();
   }
@@ -41,7 +46,7 @@ final class Decoder {
   }
 
   Instant time() {
-    return Instant.ofEpochMilli(number());
+    return Instant.ofEpochMilli(signed());
   }
 
   Optional<Instant> timeUnlessZero() {
@@ -54,16 +59,16 @@ final class Decoder {
     return new String(bytes, offset - length, length, StandardCharsets.UTF_8);
   }
 
-  OptionalLong optionalNumber() {
-    return flag() ? OptionalLong.of(number()) : OptionalLong.empty();
+  OptionalLong optionalSigned() {
+    return flag() ? OptionalLong.of(signed()) : OptionalLong.empty();
   }
 
   OptionalInt optionalInteger() {
     return flag() ? OptionalInt.of(integer()) : OptionalInt.empty();
   }
 
-  <T> Optional<T> optional(Function<Long, T> ofNumber) {
-    return flag() ? Optional.of(ofNumber.apply(number())) : Optional.empty();
+  <T> Optional<T> optional(Function<Decoder, T> reader) {
+    return flag() ? Optional.of(reader.apply(this)) : Optional.empty();
   }
 
   <T> List<T> list(Function<Decoder, T> reader) {
@@ -74,21 +79,19 @@ final class Decoder {
     return List.copyOf(items);
   }
 
+  /** Bytes that are left show that the table has a field which the jar does not read. */
+  void expectEnd() {
+    if (offset != bytes.length) {
+      throw new IllegalStateException("the native library has sent an unknown field");
+    }
+  }
+
   Outcome<?> outcome(Connection connection) {
     return switch (Resolution.of(number())) {
       case PAID -> new Outcome.Paid<>(answer(connection));
       case DECLINED -> new Outcome.Declined<>(Failure.read(this));
       case UNRESOLVED -> new Outcome.Unresolved<>(Failure.read(this));
     };
-  }
-
-  private List<Fence> fences() {
-    String name = text();
-    return name.isEmpty() ? list(in -> in.fence(in.text())) : List.of(fence(name));
-  }
-
-  private Fence fence(String name) {
-    return new Fence(name, number(), number());
   }
 
   private Map<String, String> settings() {
@@ -105,7 +108,7 @@ final class Decoder {
       case DONE -> null;
       case PAID -> Receipt.read(this);
       case VECTOR_PAID -> list(Receipt::read);
-      case HELD_LEASE -> connection.keepLease(number(), fences());
+      case HELD_LEASE -> connection.keepLease(number(), list(Fence::read));
       default -> view(type);
     };
   }

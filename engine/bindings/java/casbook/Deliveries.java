@@ -18,6 +18,9 @@ import java.util.concurrent.locks.LockSupport;
  * A pool of fixed size would deadlock once all its threads wait for futures that are still queued.
  * Instead, a future counts against the client's queue until its stages have returned. That bounds
  * the threads, and every accepted future can still get one.
+ *
+ * <p>A thread also joins in if the others only wait for a processor. Many threads would then
+ * compete for the client's few sessions, so all but the newest leave once their stages are quick.
  */
 final class Deliveries {
   static final long TICK_MS = 1;
@@ -35,6 +38,7 @@ final class Deliveries {
   private final AtomicLong busyThreads = new AtomicLong();
   private final long unfinishedMax;
   private long tickStartNs;
+  private volatile Thread newest;
 
   Deliveries(long requestsMax) {
     unfinishedMax = requestsMax + SPARE_FUTURES;
@@ -97,13 +101,29 @@ final class Deliveries {
 
   private void drain() {
     try {
-      for (Pending<?> next = queue.poll(); next != null; next = queue.poll()) {
-        next.deliver();
-        deliveredInTick.incrementAndGet();
-        Thread.interrupted(); // One stage's interrupt must not cancel the calls of the next.
+      newest = Thread.currentThread();
+      boolean isNeeded = true;
+      while (isNeeded) {
+        long startNs = System.nanoTime();
+        isNeeded = deliverSome()
+            && (newest == Thread.currentThread() || System.nanoTime() - startNs >= TICK_NS);
       }
     } finally {
       busyThreads.decrementAndGet();
     }
+  }
+
+  /** Delivers what suffices for one tick. Returns false if the queue is empty before that. */
+  private boolean deliverSome() {
+    for (int i = 0; i < DELIVERIES_PER_TICK_MIN; i++) {
+      Pending<?> next = queue.poll();
+      if (next == null) {
+        return false;
+      }
+      next.deliver();
+      deliveredInTick.incrementAndGet();
+      Thread.interrupted(); // One stage's interrupt must not cancel the calls of the next.
+    }
+    return true;
   }
 }

@@ -34,7 +34,7 @@ public record Effect(String account, int scale, long changeMinor, long heldChang
   }
 
   static Effect read(Decoder in) {
-    return new Effect(in.text(), in.integer(), in.number(), in.number(), in.number(),
-        in.optionalNumber());
+    return new Effect(in.text(), in.integer(), in.signed(), in.signed(), in.signed(),
+        in.optionalSigned());
   }
 }

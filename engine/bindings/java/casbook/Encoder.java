@@ -8,16 +8,14 @@ import java.util.Objects;
 import java.util.function.BiConsumer;
 
 /**
- * Writes a request for request_decoder.h. Answers have the same format.
- *
- * <p>A number has 7 bits in each byte, lowest first, and the top bit says that another byte
- * follows. A text or a list begins with its length. An optional value begins with 1, or is only 0.
+ * Writes a request in the encoding of service/requests/flat.h, with the fields of its row in
+ * table.h. Amounts, times and durations are signed, and all other numbers are not.
  */
 final class Encoder {
   private static final int NUMBER_BYTES_MAX = 10;
   private static final int NANOS_PER_MILLI = 1_000_000;
 
-  private byte[] bytes = new byte[128];
+  private byte[] bytes = new byte[192]; // A capture with a fee and a reference fits.
   private int size;
 
   /** Checks that a value fits into the client's 32 bits without a sign. */
@@ -62,12 +60,20 @@ final class Encoder {
     return this;
   }
 
+  Encoder signed(long value) {
+    return number((value << 1) ^ (value >> (Long.SIZE - 1)));
+  }
+
   Encoder flag(boolean value) {
     return number(value ? 1 : 0);
   }
 
   Encoder optional(Number value) {
     return value == null ? flag(false) : flag(true).number(value.longValue());
+  }
+
+  Encoder optionalSigned(Long value) {
+    return value == null ? flag(false) : flag(true).signed(value);
   }
 
   <T> Encoder optional(T value, BiConsumer<T, Encoder> writer) {

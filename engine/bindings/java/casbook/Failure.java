@@ -23,7 +23,17 @@ public record Failure(Code code, String message, boolean recorded, boolean repla
   }
 
   static Failure read(Decoder in) {
-    return new Failure(Code.of(in.number()), in.text(), in.flag(), in.flag(), in.number(),
-        in.optionalInteger(), in.optionalInteger(), in.flag());
+    Code code = Code.of(in.number());
+    boolean replayed = in.flag();
+    long position = in.number();
+    in.signed(); // time_ms
+    in.text(); // detail, which is a part of the message
+    boolean recorded = in.flag();
+    OptionalInt posting = in.optionalInteger();
+    OptionalInt payment = in.optionalInteger();
+    in.signed(); // error_number
+    in.number(); // reason
+    in.optionalSigned(); // amount
+    return new Failure(code, in.text(), recorded, replayed, position, posting, payment, in.flag());
   }
 }

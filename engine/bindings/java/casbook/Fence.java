@@ -8,6 +8,10 @@ package casbook;
  * @param epoch the number by which tokens compare first in a sharded deployment
  */
 public record Fence(String lease, long token, long epoch) {
+  static Fence read(Decoder in) {
+    return new Fence(in.text(), in.number(), in.number());
+  }
+
   void write(Encoder out) {
     out.text(lease, "lease").number(token).number(Encoder.checkUnsigned(epoch, "epoch"));
   }

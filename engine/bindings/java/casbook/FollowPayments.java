@@ -9,7 +9,7 @@ public final class FollowPayments extends Request<PaymentPage> {
   private final String cursor;
   private List<String> accounts = List.of();
   private long waitMs;
-  private Long count;
+  private long count = DEFAULT_COUNT;
 
   FollowPayments(String cursor) {
     super(AnyRequest.FOLLOW_PAYMENTS);
@@ -37,6 +37,6 @@ public final class FollowPayments extends Request<PaymentPage> {
   @Override
   void write(Encoder out) {
     out.text(cursor, "cursor").list(accounts, (account, to) -> to.text(account, "account"));
-    out.number(waitMs).optional(count);
+    out.signed(waitMs).number(count);
   }
 }

@@ -26,8 +26,11 @@ public record HoldView(String id, String account, String ledger, int scale, Hold
   }
 
   static HoldView read(Decoder in) {
-    return new HoldView(in.text(), in.text(), in.text(), in.integer(), HoldState.of(in.number()),
-        in.number(), in.number(), in.number(), in.time(), in.timeUnlessZero(),
-        in.optional(Duration::ofMillis));
+    HoldView view = new HoldView(in.text(), in.text(), in.text(), in.integer(),
+        HoldState.of(in.number()), in.signed(), in.signed(), in.number(), in.time(),
+        in.timeUnlessZero(), in.optional(from -> Duration.ofMillis(from.signed())));
+    in.number(); // placed
+    in.number(); // ended
+    return view;
   }
 }

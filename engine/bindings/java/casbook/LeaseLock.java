@@ -156,7 +156,7 @@ public final class LeaseLock implements Lock {
   }
 
   private Outcome<Lease> acquire(long waitMs, boolean isInterruptible) {
-    Long ttlMs = ttl == null ? null : Encoder.toMillis(ttl, "ttl");
+    long ttlMs = ttl == null ? Request.DEFAULT_TTL_MS : Encoder.toMillis(ttl, "ttl");
     LockHolders holders = connection.lockHolders();
     List<Fence> held = holders.beginAcquisition(names);
     try {

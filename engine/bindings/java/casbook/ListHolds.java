@@ -4,7 +4,7 @@ package casbook;
 public final class ListHolds extends Request<HoldList> {
   private final String account;
   private String cursor = "";
-  private Long count;
+  private long count = DEFAULT_COUNT;
 
   ListHolds(String account) {
     super(AnyRequest.LIST_HOLDS);
@@ -25,6 +25,6 @@ public final class ListHolds extends Request<HoldList> {
 
   @Override
   void write(Encoder out) {
-    out.text(account, "account").text(cursor, "cursor").optional(count);
+    out.text(account, "account").text(cursor, "cursor").number(count);
   }
 }

@@ -65,7 +65,7 @@ record Money(long minor, BigDecimal decimal) {
 
   void write(Encoder out) {
     if (decimal == null) {
-      out.flag(false).number(minor);
+      out.flag(false).signed(minor);
     } else {
       out.flag(true).text(spell(decimal), "amount");
     }

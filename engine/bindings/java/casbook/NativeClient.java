@@ -10,8 +10,11 @@ interface NativeClient {
   /** Blocks. Returns the encoded address of a client, or 0 followed by a failure. */
   byte[] open(byte[] arguments, int size);
 
-  /** Returns the outcome, which may overwrite the request, or null if it must be collected. */
-  byte[] submit(long client, long tag, byte[] request, int size);
+  /**
+   * Returns the outcome, which may overwrite the request, or null if it must be collected. The
+   * request begins with its optional timeout. `lease` is 0, except for a release.
+   */
+  byte[] submit(long client, long tag, byte[] request, int size, long lease);
 
   /** Works like submit, for a request that ends when the lease is lost. */
   byte[] submitLossWait(long client, long tag, long lease);

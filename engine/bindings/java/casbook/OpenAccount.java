@@ -6,7 +6,7 @@ import java.util.Objects;
 public final class OpenAccount extends Request<Void> {
   private final String account;
   private final String ledger;
-  private Bounds bounds;
+  private Bounds bounds = Bounds.NONE.minMinor(0);
   private long code;
 
   OpenAccount(String account, String ledger) {
@@ -29,7 +29,8 @@ public final class OpenAccount extends Request<Void> {
 
   @Override
   void write(Encoder out) {
-    out.text(account, "account").text(ledger, "ledger").number(code);
-    out.optional(bounds, Bounds::write);
+    out.text(account, "account").text(ledger, "ledger");
+    bounds.write(out);
+    out.number(code);
   }
 }

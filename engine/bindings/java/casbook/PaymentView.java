@@ -19,8 +19,11 @@ public record PaymentView(String id, Optional<Code> refusal, long position, int 
     List<PostingView> postings, PaymentKind kind, String related, String reference, long code,
     long userData0, long userData1, String user, String counterparty, List<Effect> effects) {
   static PaymentView read(Decoder in) {
-    return new PaymentView(in.text(), in.optional(Code::of), in.number(), in.integer(), in.time(),
-        in.list(PostingView::read), PaymentKind.of(in.number()), in.text(), in.text(), in.number(),
-        in.number(), in.number(), in.text(), in.text(), in.list(Effect::read));
+    PaymentView view = new PaymentView(in.text(), in.optional(from -> Code.of(from.number())),
+        in.number(), in.integer(), in.time(), in.list(PostingView::read),
+        PaymentKind.of(in.number()), in.text(), in.text(), in.number(), in.number(), in.number(),
+        in.text(), in.text(), in.list(Effect::read));
+    in.number(); // counterparty_group
+    return view;
   }
 }

@@ -23,7 +23,7 @@ public record PostingView(Side side, String account, String ledger, int scale, l
   }
 
   static PostingView read(Decoder in) {
-    return new PostingView(Side.of(in.number()), in.text(), in.text(), in.integer(), in.number(),
-        in.optionalNumber());
+    return new PostingView(Side.of(in.number()), in.text(), in.text(), in.integer(), in.signed(),
+        in.optionalSigned());
   }
 }

@@ -6,7 +6,7 @@ import java.time.Instant;
 public final class ReadStatement extends Request<PaymentPage> {
   private final String account;
   private String cursor = "";
-  private Long count;
+  private long count = DEFAULT_COUNT;
   private long fromMs;
   private long toMs;
   private boolean newestFirst;
@@ -48,7 +48,7 @@ public final class ReadStatement extends Request<PaymentPage> {
 
   @Override
   void write(Encoder out) {
-    out.text(account, "account").text(cursor, "cursor");
-    out.number(fromMs).number(toMs).flag(newestFirst).optional(count);
+    out.text(account, "account").text(cursor, "cursor").number(count);
+    out.signed(fromMs).signed(toMs).flag(newestFirst);
   }
 }

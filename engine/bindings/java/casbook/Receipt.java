@@ -21,6 +21,6 @@ public record Receipt(long position, Instant time, boolean replayed, OptionalLon
   }
 
   static Receipt read(Decoder in) {
-    return new Receipt(in.number(), in.time(), in.flag(), in.optionalNumber(), in.integer());
+    return new Receipt(in.number(), in.time(), in.flag(), in.optionalSigned(), in.integer());
   }
 }

@@ -15,6 +15,6 @@ final class ReleaseLease extends Request<Void> {
 
   @Override
   void write(Encoder out) {
-    out.number(lease.address());
+    // The connection passes the address of the lease beside the bytes.
   }
 }

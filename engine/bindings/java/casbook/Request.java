@@ -12,6 +12,10 @@ import java.util.function.Consumer;
  * copies a request when it is called, so you can send the request again or change it afterwards.
  */
 public abstract class Request<T> {
+  // These are the defaults of <casbook/client_requests.h>.
+  static final long DEFAULT_COUNT = 100;
+  static final long DEFAULT_TTL_MS = 5000;
+
   private final AnyRequest type;
 
   Request(AnyRequest type) {

@@ -25,7 +25,7 @@ public final class Transfer extends Request<Receipt> {
   private final String id;
   private final String ledger;
   private final String related;
-  private final List<Leg> postings = new ArrayList<>(2);
+  private final List<Leg> postings = new ArrayList<>(4);
   private final List<Fence> guards = new ArrayList<>();
   private long ttlMs;
   private Money amount;
@@ -300,7 +300,7 @@ public final class Transfer extends Request<Receipt> {
   @Override
   void write(Encoder out) {
     out.number(kind.number).text(id, "id").text(ledger, "ledger").text(related, "related id");
-    out.number(ttlMs).optional(amount, Money::write);
+    out.signed(ttlMs).optional(amount, Money::write);
     out.list(postings, Leg::write).list(guards, Fence::write);
     out.text(reference, "reference").number(code).number(userData0).number(userData1);
     out.flag(keepsHold).number(balanced.number).flag(closesAccount);

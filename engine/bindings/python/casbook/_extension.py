@@ -13,7 +13,7 @@ from .errors import Error
 ClientHandle = NewType("ClientHandle", object)  # Its last reference closes the client.
 LeaseHandle = NewType("LeaseHandle", object)  # Its last reference releases the lease.
 
-_INTERFACE = 2  # kInterface in native/module.cc
+_INTERFACE = 3  # kInterface in native/module.cc
 _NAME = "casbook._native"
 
 

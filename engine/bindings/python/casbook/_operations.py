@@ -1,4 +1,4 @@
-"""The methods that Client and AsyncClient share. native/requests.cc reads the tuples that they send."""
+"""The methods that Client and AsyncClient share. Their tuples follow the rows of service/requests/table.h."""
 # mypy: no-warn-return-any
 from __future__ import annotations
 
@@ -63,6 +63,8 @@ class Operations:
     @request
     def open_ledger(self, name: str, scale: int, *, timeout: Duration | None = None) -> None:
         """Opens a ledger, which is a currency or unit with `scale` decimals. Idempotent."""
+        if not isinstance(name, str):  # The extension would take an int, as it does for the name of a lease.
+            raise wrong_argument(name, "name", "a str of valid Unicode")
         return self._call(("OpenLedger", name, scale), timeout)
 
     @request
@@ -121,7 +123,7 @@ class Operations:
     def holds(self, account: Id, *, cursor: str = "", count: int | None = None,
               timeout: Duration | None = None) -> Iterator[Page[HoldView]]:
         """Iterates over an account's open holds, oldest first, in pages of about `count`."""
-        return self._make_pages(lambda at: self._call(("ListHolds", account, count, at), timeout), cursor)
+        return self._make_pages(lambda at: self._call(("ListHolds", account, at, count), timeout), cursor)
 
     @listing
     def statement(self, account: Id, *, from_ms: int = 0, to_ms: int = 0, newest_first: bool = False, cursor: str = "",
@@ -130,8 +132,8 @@ class Operations:
 
         The period includes `from_ms` and excludes `to_ms`. Both are milliseconds since 1970, and 0 sets no bound.
         """
-        query = ("ReadStatement", account, from_ms, to_ms, newest_first, count)
-        return self._make_pages(lambda at: self._call((*query, at), timeout), cursor)
+        query = count, from_ms, to_ms, newest_first
+        return self._make_pages(lambda at: self._call(("ReadStatement", account, at, *query), timeout), cursor)
 
     @listing
     def follow(self, cursor: str = "now", *, accounts: Iterable[Id] = (), wait: Duration = 10,
@@ -141,8 +143,8 @@ class Operations:
         `cursor` is `next` of an earlier page, "0" for the book's beginning, or "now" for the moment at which the
         first page is requested. A page is empty if no payment arrives within `wait`.
         """
-        query = ("FollowPayments", wait, _to_list(accounts, "accounts"), count)
-        return self._make_pages(lambda at: self._call((*query, at), timeout), cursor)
+        query = _to_list(accounts, "accounts"), wait, count
+        return self._make_pages(lambda at: self._call(("FollowPayments", at, *query), timeout), cursor)
 
     @scope
     def lease(self, name: Id, *, ttl: Duration | None = None, wait: Duration = 0, permits: int = 1,

@@ -1,5 +1,7 @@
 // Converts the client's outcomes into the classes of casbook.answers, and into exceptions.
 
+#include <stdexcept>
+
 #include "python/native/conversions.h"
 
 namespace casbook::python {
@@ -10,7 +12,6 @@ void free_lease(PyObject* capsule) {
   delete static_cast<client::HeldLease*>(PyCapsule_GetPointer(capsule, kLeaseCapsule));
 }
 
-// The arguments of each class are in the order of its fields in answers.py.
 class AnswerConverter {
  public:
   explicit AnswerConverter(const Package& package) : package_(package) {}
@@ -25,11 +26,6 @@ class AnswerConverter {
   }
 
  private:
-  template <class... Values>
-  Object make(const char* type, const Values&... values) const {
-    return call(package_.answers.attribute(type), values...);
-  }
-
   static Object convert(const Object& value) { return Object::share(value.get()); }
   static Object convert(bool value) { return Object(PyBool_FromLong(value)); }
   static Object convert(int64_t value) { return Object(PyLong_FromLongLong(value)); }
@@ -38,11 +34,10 @@ class AnswerConverter {
   static Object convert(Position value) { return convert(value.value); }
   static Object convert(const char* value) { return Object::text(value); }
   static Object convert(const std::string& value) { return Object::text(value); }
-  static Object convert(Code value) { return convert(code_name(value)); }
   static Object convert(client::Done) { return Object::none(); }
 
-  static Object convert(std::chrono::duration<double> seconds) {
-    return Object(PyFloat_FromDouble(seconds.count()));
+  static Object convert(std::chrono::milliseconds time) {
+    return Object(PyFloat_FromDouble(std::chrono::duration<double>(time).count()));
   }
 
   static Object convert(const std::array<uint64_t, 2>& halves) {
@@ -63,47 +58,50 @@ class AnswerConverter {
     return list;
   }
 
-  // Fills the slots itself, which is cheaper than running the class's __init__ for each payment.
-  Object convert(const client::Paid& of) const {
-    Object paid(PyType_GenericAlloc(reinterpret_cast<PyTypeObject*>(package_.paid.get()), 0));
-    Py_ssize_t index = 0;
-    for (const Object& value : {convert(of.position), convert(of.time_ms), convert(of.replayed),
-                                convert(of.moved), convert(of.scale)}) {
-      PyObject* const name = PyTuple_GetItem(package_.paid_fields.get(), index++);
-      if (name == nullptr || PyObject_GenericSetAttr(paid.get(), name, value.get()) != 0)
-        throw Raised{};
+  template <class T>
+  Object convert(const T& value) const {
+    if constexpr (std::is_enum_v<T>) {
+      return convert(name_of(value));
+    } else if constexpr (std::is_same_v<T, client::Paid>) {
+      return fill(package_.paid, value);
+    } else {
+      return fill(AnswerClass(package_.answers, kTypeName<T>), value);
     }
-    return paid;
   }
 
-  Object convert(const client::AccountView& of) const {
-    return make("AccountView", of.id, of.ledger, of.scale, of.available, of.held,
-                of.limits.min_available, of.limits.max_available, of.code, frozen_name(of.frozen),
-                of.closed, of.opened_ms);
+  // Sets the fields that the class declares, which must be in the order of their row in table.h.
+  // That is cheaper than running the class's __init__.
+  template <class T>
+  Object fill(const AnswerClass& of, const T& value) const {
+    Object made(PyType_GenericAlloc(reinterpret_cast<PyTypeObject*>(of.type.get()), 0));
+    Py_ssize_t index = 0;
+    const auto set = [&](const char* field, const auto& member) {
+      if (index == Py_SIZE(of.fields.get())) return;
+      PyObject* const name = PyTuple_GetItem(of.fields.get(), index);
+      // Paid declares every field, so a payment needs no comparison.
+      if (!std::is_same_v<T, client::Paid> && PyUnicode_CompareWithASCIIString(name, field) != 0)
+        return;
+      if (PyObject_GenericSetAttr(made.get(), name, this->convert(member).get()) != 0)
+        throw Raised{};
+      ++index;
+    };
+    service::Fields<T>::visit(value, [&]<class Member>(const char* field, const Member& member) {
+      if constexpr (std::is_same_v<Member, AccountLimits>)
+        service::Fields<Member>::visit(member, set);
+      else
+        set(field, member);
+    });
+    if (index != Py_SIZE(of.fields.get()))
+      throw std::invalid_argument("unknown field of an answer");
+    return made;
   }
 
-  Object convert(const client::HoldView& of) const {
-    return make("HoldView", of.id, of.account, of.ledger, of.scale, hold_state_name(of.state),
-                of.amount, of.captured, of.code, of.placed_ms, of.ended_ms, of.remaining);
+  template <class Page>
+    requires requires(const Page& page) { page.next; }
+  Object convert(const Page& page) const {
+    const auto& [items, next] = page;
+    return call(package_.answers.attribute("Page"), items, next);
   }
-
-  Object convert(const client::PostingView& of) const {
-    return make("PostingView", side_name(of.side), of.account, of.ledger, of.scale, of.amount,
-                of.refunded);
-  }
-
-  Object convert(const client::Effect& of) const {
-    return make("Effect", of.account, of.scale, of.change, of.held_change, of.available, of.held);
-  }
-
-  Object convert(const client::PaymentView& of) const {
-    return make("PaymentView", of.id, of.refusal, of.position, of.item, of.time_ms, of.postings,
-                payment_kind_name(of.kind), of.related, of.reference, of.code, of.user_data,
-                of.user, of.counterparty, of.effects);
-  }
-
-  Object convert(const client::PaymentPage& of) const { return make("Page", of.payments, of.next); }
-  Object convert(const client::HoldList& of) const { return make("Page", of.holds, of.next); }
 
   Object convert(const client::SettingsView& of) const {
     Object values(PyDict_New());
@@ -120,9 +118,7 @@ class AnswerConverter {
     std::ignore = copy.release();
     Object parts(Py_BuildValue("[O]", handle.get()));
     for (const client::Fence& fence : of.fences())
-      if (PyList_Append(parts.get(), make("Fence", fence.lease, fence.token, fence.epoch).get()) !=
-          0)
-        throw Raised{};
+      if (PyList_Append(parts.get(), convert(fence).get()) != 0) throw Raised{};
     return parts;
   }
 

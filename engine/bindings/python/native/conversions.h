@@ -4,13 +4,30 @@
 #include <casbook/client.h>
 
 #include "python/native/object.h"
+#include "service/requests/table.h"
 
 namespace casbook::python {
 
-// Enumerations cross into Python by name. These have no function for that in the public headers.
-constexpr const char* side_name(Side side) { return side == Side::debit ? "debit" : "credit"; }
+// Requests and answers have the same names in Python as in C++. The compilers end the name of this
+// function with "T = casbook::client::Paid]".
+template <class T>
+consteval auto find_type_name() {
+  const std::string_view function = __PRETTY_FUNCTION__;
+  const size_t start = function.rfind(':') + 1;
+  return function.substr(start, function.size() - start - 1);
+}
 
-constexpr const char* frozen_name(Frozen frozen) {
+template <class T>
+constexpr std::string_view kTypeName = find_type_name<T>();
+static_assert(kTypeName<client::Paid> == "Paid");
+
+// Enumerations cross into Python by name.
+inline const char* name_of(Code code) { return code_name(code); }
+inline const char* name_of(HoldState state) { return hold_state_name(state); }
+inline const char* name_of(PaymentKind kind) { return payment_kind_name(kind); }
+constexpr const char* name_of(Side side) { return side == Side::debit ? "debit" : "credit"; }
+
+constexpr const char* name_of(Frozen frozen) {
   switch (frozen) {
     case Frozen::no:
       return "no";
@@ -24,7 +41,7 @@ constexpr const char* frozen_name(Frozen frozen) {
   return "unknown";
 }
 
-constexpr const char* level_member_name(Level level) {
+constexpr const char* name_of(Level level) {
   switch (level) {
     case Level::memory:
       return "MEMORY";
@@ -49,12 +66,21 @@ Opening read_opening(const Object& bridge, PyObject* opening);
 // Converts the client's outcomes into the classes of casbook.answers, and into exceptions.
 using Outcome = client::Resolved<client::AnyAnswer>;
 
+// A dataclass of casbook.answers, and the tuple of the names of its fields.
+struct AnswerClass {
+  AnswerClass(const Object& answers, std::string_view name)
+      : type(PyObject_GetAttr(answers.get(), Object::text(name).get())),
+        fields(PySequence_Tuple(type.attribute("__match_args__").get())) {}
+
+  Object type;
+  Object fields;
+};
+
 // What the extension uses of the package. Each client has its own, so there is no global state.
 struct Package {
   Object bridge;
   Object answers = bridge.attribute("answers");
-  Object paid = answers.attribute("Paid");
-  Object paid_fields = paid.attribute("__slots__");
+  AnswerClass paid{answers, "Paid"};
 };
 
 // Returns the answer, or raises Declined or Unresolved.

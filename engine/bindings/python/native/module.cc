@@ -14,7 +14,7 @@ namespace {
 
 // Raise this and _INTERFACE in _extension.py whenever the package and the extension change what
 // they pass to each other. The package refuses an extension with another number.
-constexpr int kInterface = 2;
+constexpr int kInterface = 3;
 // A signal does not interrupt poll() if it arrives just before the call, or on another thread.
 constexpr int kSignalCheckMs = 50;
 

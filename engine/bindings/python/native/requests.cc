@@ -1,112 +1,146 @@
-// Converts Python values into the client's requests.
+// Converts Python values into the client's requests. A request is a sequence of its type's name and
+// its fields, in the order of its row in table.h. Only a Transfer has named terms instead.
 
+#include <algorithm>
 #include <stdexcept>
 
-#include <casbook/client_requests.h>
-
 #include "python/native/conversions.h"
-#include "python/native/object.h"
+#include "service/requests/flat.h"
 
-// The elements of a braced list are evaluated in order, so they read consecutive fields.
 namespace casbook::python {
 namespace {
 
-// Reads the items of a Python sequence, in order, as C++ values. Each function takes the field's
-// name for its error. Types other than str and int are converted by casbook._bridge.
-class Fields {
+using service::Fields;
+using service::flat::kIs;
+
+// The fields whose arguments have other names in Python.
+constexpr std::pair<std::string_view, std::string_view> kRenamed[] = {
+    {"related", "of"},        {"balanced", "side"},     {"bounds", "limits"},
+    {"min", "min_available"}, {"max", "max_available"}, {"names", "name"}};
+// These texts can also be given as an int or a UUID.
+constexpr std::string_view kIds[] = {"id",       "related", "payer", "account",
+                                     "accounts", "name",    "names", "owner"};
+// None leaves these fields at their defaults.
+constexpr std::string_view kOmissible[] = {"payer", "count", "ttl", "owner"};
+
+Object name_argument(std::string_view field) {
+  for (const auto& [in_table, in_python] : kRenamed)
+    if (field == in_table) return Object::text(in_python);
+  return Object::text(field);
+}
+
+std::string_view find_field(std::string_view argument) {
+  for (const auto& [in_table, in_python] : kRenamed)
+    if (argument == in_python) return in_table;
+  return argument;
+}
+
+std::optional<int64_t> try_int64(PyObject* item) {
+  if (!PyLong_Check(item) || PyBool_Check(item)) return std::nullopt;
+  int overflow = 0;
+  const int64_t value = PyLong_AsLongLongAndOverflow(item, &overflow);
+  return overflow == 0 ? std::optional(value) : std::nullopt;
+}
+
+class Items {
  public:
   // It copies a list, which another thread could change during a conversion.
-  Fields(const Object& bridge, PyObject* sequence)
-      : bridge_(bridge), items_(PySequence_Tuple(sequence)), count_(Py_SIZE(items_.get())) {}
+  explicit Items(PyObject* sequence) : tuple_(PySequence_Tuple(sequence)) {}
 
-  size_t count_left() const { return static_cast<size_t>(count_ - index_); }
+  size_t count_left() const { return static_cast<size_t>(Py_SIZE(tuple_.get()) - index_); }
+  PyObject* next() { return at(index_++); }
 
-  PyObject* next() {
-    PyObject* const item = PyTuple_GetItem(items_.get(), index_++);
+  PyObject* at(Py_ssize_t index) const {
+    PyObject* const item = PyTuple_GetItem(tuple_.get(), index);
     if (item == nullptr) throw Raised{};
     return item;
   }
 
-  // Returns whether the next item has a value, and skips it if it is None.
-  bool is_given() {
-    if (next() == Py_None) return false;
-    --index_;
-    return true;
-  }
-
-  Fields nested() { return {bridge_, next()}; }
-  // Reads the sequence that a function of the bridge makes of the next item.
-  Fields nested(const char* converter, const char* field) {
-    return {bridge_, convert(converter, next(), field).get()};
-  }
-
-  // The view lives as long as this object.
-  std::string_view word(const char* field) { return view(next(), field); }
-  std::string text(const char* field) { return std::string(word(field)); }
-
-  std::string path(const char* field) {
-    const Object bytes = convert("to_path", next(), field);
-    const char* const data = PyBytes_AsString(bytes.get());
-    if (data == nullptr) throw Raised{};
-    return {data, static_cast<size_t>(PyBytes_Size(bytes.get()))};
-  }
-
-  std::string id(const char* field) {
-    PyObject* const item = next();
-    if (PyUnicode_CheckExact(item)) return std::string(view(item, field));
-    if (const auto number = try_int64(item)) return std::to_string(*number);
-    return std::string(view(convert("to_id", item, field).get(), field));
-  }
-
-  client::Money money(const char* field) {
-    PyObject* const item = next();
-    if (const auto units = try_int64(item)) return *units;
-    return std::string(view(convert("to_decimal", item, field).get(), field));
-  }
-
-  std::optional<client::Money> optional_money(const char* field) {
-    return is_given() ? std::optional(money(field)) : std::nullopt;
-  }
-
-  template <class Number>
-  Number natural(const char* field) {
-    PyObject* const item = next();
-    const uint64_t value = PyLong_AsUnsignedLongLong(item);
-    if (PyErr_Occurred() || PyBool_Check(item) || !std::in_range<Number>(value))
-      refuse(item, field, "an int from 0 to " + std::to_string(std::numeric_limits<Number>::max()));
-    return static_cast<Number>(value);
-  }
-
-  bool flag(const char* field) {
-    PyObject* const item = next();
-    if (!PyBool_Check(item)) refuse(item, field, "True or False");
-    return item == Py_True;
-  }
-
-  std::chrono::milliseconds duration(const char* field) {
-    const Object count = convert("to_milliseconds", next(), field);
-    return std::chrono::milliseconds(try_int64(count.get()).value());
-  }
-
-  template <class Enum>
-  Enum choice(const char* field, std::initializer_list<Enum> values, const char* (*name_of)(Enum)) {
-    PyObject* const item = next();
-    const std::string_view name = PyUnicode_Check(item) ? view(item, field) : "";
-    for (const Enum value : values)
-      if (name == name_of(value)) return value;
-    std::string expected = "one of";
-    for (const Enum value : values) expected.append(" '").append(name_of(value)).append("'");
-    refuse(item, field, expected);
-  }
-
  private:
-  static std::optional<int64_t> try_int64(PyObject* item) {
-    if (!PyLong_Check(item) || PyBool_Check(item)) return std::nullopt;
-    int overflow = 0;
-    const int64_t value = PyLong_AsLongLongAndOverflow(item, &overflow);
-    return overflow == 0 ? std::optional(value) : std::nullopt;
+  Object tuple_;
+  Py_ssize_t index_ = 0;
+};
+
+// Each function takes the field's name for its error. Types other than str and int are converted by
+// casbook._bridge.
+class ArgumentReader {
+ public:
+  explicit ArgumentReader(const Object& bridge) : bridge_(bridge) {}
+
+  template <class T>
+  void read_fields(Items& from, T& into) const {
+    if constexpr (!std::is_empty_v<T>)
+      Fields<T>::visit(into, [&](const char* field, auto& member) {
+        PyObject* const item = from.next();
+        const bool is_omitted = item == Py_None && (std::is_same_v<T, client::Transfer::Leg>
+                                                        ? std::string_view(field) == "ledger"
+                                                        : std::ranges::contains(kOmissible, field));
+        if (!is_omitted) this->read(item, field, member);
+      });
+    if (from.count_left() != 0) throw std::invalid_argument("a request has too many fields");
   }
 
+  void read_fields(Items& from, client::Transfer& into) const {
+    read(from.next(), "id", into.id);
+    read(from.next(), "ledger", into.ledger);
+    into.postings.reserve(from.count_left());
+    while (from.count_left() > 0) read_term(Items(from.next()), into);
+  }
+
+  template <class T>
+  void read(PyObject* item, const char* field, T& into) const {
+    if constexpr (std::is_same_v<T, bool>) {
+      if (!PyBool_Check(item)) refuse(item, field, "True or False");
+      into = item == Py_True;
+    } else if constexpr (std::is_integral_v<T>) {
+      const uint64_t value = PyLong_AsUnsignedLongLong(item);
+      if (PyErr_Occurred() || PyBool_Check(item) || !std::in_range<T>(value))
+        refuse(item, field, "an int from 0 to " + std::to_string(std::numeric_limits<T>::max()));
+      into = static_cast<T>(value);
+    } else if constexpr (std::is_same_v<T, BalancedSide>) {
+      into = choose<Side>(item, field) == Side::debit ? T::debit : T::credit;
+    } else if constexpr (std::is_enum_v<T>) {
+      into = choose<T>(item, field);
+    } else if constexpr (std::is_same_v<T, Position>) {
+      read(item, field, into.value);
+    } else if constexpr (std::is_same_v<T, std::chrono::milliseconds>) {
+      into = T(try_int64(convert("to_milliseconds", item, field).get()).value());
+    } else if constexpr (kIs<T, std::optional>) {
+      item == Py_None ? into.reset() : read(item, field, into.emplace());
+    } else if constexpr (kIs<T, std::vector>) {
+      for (Items list(item); list.count_left() > 0;) read(list.next(), field, into.emplace_back());
+    } else {
+      const char* const converter = std::is_same_v<T, client::Fence>    ? "to_fence"
+                                    : std::is_same_v<T, client::Bounds> ? "to_pair"
+                                                                        : nullptr;
+      Items members(converter ? convert(converter, item, field).get() : item);
+      if (std::is_same_v<T, client::Transfer>) members.next();  // the name of the request
+      read_fields(members, into);
+    }
+  }
+
+  void read(PyObject* item, const char* field, std::string& into) const {
+    if (PyUnicode_CheckExact(item) || !std::ranges::contains(kIds, field))
+      into = view(item, field);
+    else if (const auto number = try_int64(item))
+      into = std::to_string(*number);
+    else
+      into = view(convert("to_id", item, field).get(), field);
+  }
+
+  void read(PyObject* item, const char* field, client::Money& into) const {
+    if (const auto units = try_int64(item))
+      into = *units;
+    else
+      into = std::string(view(convert("to_decimal", item, field).get(), field));
+  }
+
+  void read(PyObject* item, const char* field, std::array<uint64_t, 2>& into) const {
+    Items halves(convert("to_halves", item, field).get());
+    for (uint64_t& half : into) read(halves.next(), field, half);
+  }
+
+  // The view lives as long as the item.
   std::string_view view(PyObject* item, const char* field) const {
     Py_ssize_t bytes = 0;
     const char* const data = PyUnicode_AsUTF8AndSize(item, &bytes);
@@ -115,195 +149,98 @@ class Fields {
   }
 
   Object convert(const char* converter, PyObject* item, const char* field) const {
-    return bridge_.attribute(converter)(Object::share(item), Object::text(field));
+    return bridge_.attribute(converter)(Object::share(item), name_argument(field));
+  }
+
+ private:
+  // A term is a posting, a guard, or the name and the value of any other field.
+  void read_term(Items term, client::Transfer& into) const {
+    const std::string_view name = view(term.at(0), "term");
+    if (name == "debit" || name == "credit") return read_fields(term, into.postings.emplace_back());
+    if (name == "guard") {
+      client::Fence fence;
+      read(term.at(1), "guard", fence);
+      into.guard(std::move(fence));
+      return;
+    }
+    const std::string_view wanted = find_field(name);
+    bool is_known = false;
+    Fields<client::Transfer>::visit(into, [&](const char* field, auto& member) {
+      if (is_known || wanted != field) return;
+      is_known = true;
+      this->read(term.at(1), field, member);
+    });
+    if (!is_known) throw std::invalid_argument("unknown term of a transfer");
+  }
+
+  template <class Enum>
+  Enum choose(PyObject* item, const char* field) const {
+    const std::string_view name = PyUnicode_Check(item) ? view(item, field) : "";
+    constexpr int kCount = std::to_underlying(service::LastValue<Enum>::kValue) + 1;
+    for (int i = 0; i < kCount; ++i)
+      if (name == name_of(static_cast<Enum>(i))) return static_cast<Enum>(i);
+    std::string expected = "one of";
+    for (int i = 0; i < kCount; ++i)
+      expected.append(" '").append(name_of(static_cast<Enum>(i))).append("'");
+    refuse(item, field, expected);
   }
 
   [[noreturn]] void refuse(PyObject* item, const char* field, std::string_view expected) const {
     PyErr_Clear();
     const Object make = bridge_.attribute("wrong_argument");
-    raise_exception(make(Object::share(item), Object::text(field), Object::text(expected)));
+    raise_exception(make(Object::share(item), name_argument(field), Object::text(expected)));
   }
 
   const Object& bridge_;
-  Object items_;
-  Py_ssize_t count_;
-  Py_ssize_t index_ = 0;
 };
-
-void read_posting(Side side, Fields& from, client::Transfer& into) {
-  into.postings.push_back({side, from.id("account"), from.money("amount")});
-  if (from.is_given()) into.postings.back().ledger = from.text("ledger");
-}
-
-client::Fence read_fence(Fields from) {
-  return {from.text("lease"), Position{from.natural<uint64_t>("token")},
-          from.natural<uint32_t>("epoch")};
-}
-
-void read_term(Fields from, client::Transfer& into) {
-  using enum PaymentKind;
-  const std::string_view name = from.word("term");
-  if (name == "debit") {
-    read_posting(Side::debit, from, into);
-  } else if (name == "credit") {
-    read_posting(Side::credit, from, into);
-  } else if (name == "kind") {
-    into.kind =
-        from.choice("kind", {hold, capture, refund, hold_change, hold_void}, payment_kind_name);
-  } else if (name == "of") {
-    into.related = from.id("of");
-  } else if (name == "ttl") {
-    into.ttl = from.duration("ttl");
-  } else if (name == "amount") {
-    into.amount = from.money("amount");
-  } else if (name == "guard") {
-    into.guard(read_fence(from.nested("to_fence", "guard")));
-  } else if (name == "reference") {
-    into.reference = from.text("reference");
-  } else if (name == "code") {
-    into.code = from.natural<uint32_t>("code");
-  } else if (name == "user_data") {
-    Fields halves = from.nested("to_halves", "user_data");
-    for (uint64_t& half : into.user_data) half = halves.natural<uint64_t>("user_data");
-  } else if (name == "keeps_hold") {
-    into.keeps_hold = from.flag("keeps_hold");
-  } else if (name == "side") {
-    const Side side = from.choice("side", {Side::debit, Side::credit}, side_name);
-    into.balanced = side == Side::debit ? BalancedSide::debit : BalancedSide::credit;
-  } else if (name == "closes_account") {
-    into.closes_account = from.flag("closes_account");
-  } else if (name == "original") {
-    into.original = Position{from.natural<uint64_t>("original")};
-  } else if (name == "payer") {
-    into.payer = from.id("payer");
-  } else {
-    throw std::invalid_argument("unknown term of a transfer");
-  }
-}
-
-client::Transfer read_transfer(Fields& from) {
-  client::Transfer transfer{.id = from.id("id"), .ledger = from.text("ledger")};
-  transfer.postings.reserve(from.count_left());
-  while (from.count_left() > 0) read_term(from.nested(), transfer);
-  return transfer;
-}
-
-client::Linked read_linked(Fields from) {
-  client::Linked linked;
-  while (from.count_left() > 0) {
-    Fields member = from.nested();
-    member.next();  // the name of the request
-    linked.transfers.push_back(read_transfer(member));
-  }
-  return linked;
-}
-
-client::Bounds read_bounds(Fields from) {
-  return {from.optional_money("min_available"), from.optional_money("max_available")};
-}
-
-client::ChangeAccount read_change(Fields& from) {
-  using enum Frozen;
-  client::ChangeAccount change{from.id("account")};
-  if (from.is_given()) change.bounds = read_bounds(from.nested("to_pair", "limits"));
-  if (from.is_given()) change.code = from.natural<uint32_t>("code");
-  if (from.is_given())
-    change.frozen = from.choice("frozen", {no, debits, credits, both}, frozen_name);
-  return change;
-}
-
-template <class Request>
-Request read_search(Fields& from) {
-  return {from.id("id"), from.is_given() ? from.id("payer") : ""};
-}
-
-template <class Request>
-Request read_paging(Fields& from, Request request) {
-  if (from.is_given()) request.count = from.natural<uint32_t>("count");
-  request.cursor = from.text("cursor");
-  return request;
-}
-
-client::ReadStatement read_statement(Fields& from) {
-  return {.account = from.id("account"),
-          .from_ms = from.natural<int64_t>("from_ms"),
-          .to_ms = from.natural<int64_t>("to_ms"),
-          .newest_first = from.flag("newest_first")};
-}
-
-client::FollowPayments read_following(Fields& from) {
-  client::FollowPayments following{.wait = from.duration("wait")};
-  for (Fields accounts = from.nested(); accounts.count_left() > 0;)
-    following.accounts.push_back(accounts.id("accounts"));
-  return following;
-}
-
-client::AcquireLease read_claim(Fields& from) {
-  client::AcquireLease claim{from.id("name")};
-  if (from.is_given()) claim.ttl = from.duration("ttl");
-  claim.wait = from.duration("wait");
-  claim.permits = from.natural<uint32_t>("permits");
-  if (from.is_given()) claim.owner = from.id("owner");
-  claim.value = from.text("value");
-  return claim;
-}
-
-client::AcquireLock read_lock(Fields& from) {
-  client::AcquireLock lock;
-  for (Fields names = from.nested(); names.count_left() != 0;)
-    lock.names.push_back(names.id("name"));
-  if (from.is_given()) lock.ttl = from.duration("ttl");
-  lock.wait = from.duration("wait");
-  lock.value = from.text("value");
-  for (Fields held = from.nested(); held.count_left() != 0;)
-    lock.held.push_back(read_fence(held.nested("to_fence", "held")));
-  return lock;
-}
 
 }  // namespace
 
 client::AnyRequest read_request(const Object& bridge, PyObject* request) {
-  static_assert(std::variant_size_v<client::AnyRequest> == 17, "offer the new request in Python");
-  Fields from(bridge, request);
-  const std::string_view name = from.word("request");
-  if (name == "Transfer") return read_transfer(from);
-  if (name == "Linked") return read_linked(from.nested());
-  if (name == "OpenLedger")
-    return client::OpenLedger{from.text("name"), from.natural<uint32_t>("scale")};
-  if (name == "OpenAccount")
-    return client::OpenAccount{from.id("account"), from.text("ledger"), read_bounds(from.nested()),
-                               from.natural<uint32_t>("code")};
-  if (name == "ChangeAccount") return read_change(from);
-  if (name == "CloseAccount") return client::CloseAccount{from.id("account")};
-  if (name == "ReopenAccount") return client::ReopenAccount{from.id("account")};
-  if (name == "ReadAccount") return client::ReadAccount{from.id("account")};
-  if (name == "ReadHold") return read_search<client::ReadHold>(from);
-  if (name == "FindPayment") return read_search<client::FindPayment>(from);
-  if (name == "ListHolds") return read_paging(from, client::ListHolds{from.id("account")});
-  if (name == "ReadStatement") return read_paging(from, read_statement(from));
-  if (name == "FollowPayments") return read_paging(from, read_following(from));
-  if (name == "ReadSettings") return client::ReadSettings{};
-  if (name == "AcquireLease") return read_claim(from);
-  if (name == "AcquireLock") return read_lock(from);
-  if (name == "ReleaseLease")
-    return client::ReleaseLease{open_capsule<client::HeldLease>(from.next(), kLeaseCapsule)};
-  throw std::invalid_argument("unknown request");
+  using boost::mp11::mp_identity;
+  const ArgumentReader reader(bridge);
+  Items from(request);
+  const std::string_view name = reader.view(from.next(), "request");
+  client::AnyRequest read;
+  bool is_known = false;
+  boost::mp11::mp_for_each<boost::mp11::mp_transform<mp_identity, client::AnyRequest>>(
+      [&]<class Request>(mp_identity<Request>) {
+        if (is_known || name != kTypeName<Request>) return;
+        is_known = true;
+        if constexpr (std::is_same_v<Request, client::ReleaseLease>)
+          read = Request{open_capsule<client::HeldLease>(from.next(), kLeaseCapsule)};
+        else if constexpr (std::is_same_v<Request, client::Transfer>)
+          reader.read_fields(from, std::get<Request>(read));  // A new variant already holds one.
+        else
+          reader.read_fields(from, read.emplace<Request>());
+      });
+  if (!is_known) throw std::invalid_argument("unknown request");
+  return read;
 }
 
 client::Timeout read_timeout(const Object& bridge, PyObject* timeout) {
-  if (timeout == Py_None) return std::nullopt;
-  return Fields(bridge, Object(PyTuple_Pack(1, timeout)).get()).duration("timeout");
+  client::Timeout read;
+  ArgumentReader(bridge).read(timeout, "timeout", read);
+  return read;
 }
 
 Opening read_opening(const Object& bridge, PyObject* opening) {
-  using enum Level;
-  Fields from(bridge, opening);
-  Opening read{from.text("book")};
-  read.options.level = from.choice("level", {memory, durable}, level_member_name);
-  if (from.is_given()) read.options.timeout = from.duration("timeout");
-  if (from.is_given()) read.options.queue = from.natural<uint32_t>("queue");
-  if (from.is_given()) read.options.sessions = from.natural<uint32_t>("sessions");
-  if (from.is_given()) read.options.directory = from.path("directory");
+  const ArgumentReader reader(bridge);
+  Items from(opening);
+  const auto read_given = [&](const char* field, auto& into) {
+    if (PyObject* const item = from.next(); item != Py_None) reader.read(item, field, into);
+  };
+  Opening read{std::string(reader.view(from.next(), "book"))};
+  read_given("level", read.options.level);
+  read_given("timeout", read.options.timeout);
+  read_given("queue", read.options.queue);
+  read_given("sessions", read.options.sessions);
+  if (PyObject* const directory = from.next(); directory != Py_None) {
+    const Object bytes = reader.convert("to_path", directory, "directory");
+    const char* const data = PyBytes_AsString(bytes.get());
+    if (data == nullptr) throw Raised{};
+    read.options.directory.assign(data, static_cast<size_t>(PyBytes_Size(bytes.get())));
+  }
   return read;
 }
 

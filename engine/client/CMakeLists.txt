@@ -1,2 +1,2 @@
-# The ledger service through a gateway.
+# The client without threads, for the command. The rest of this folder is in the library.
 casbook_add_layer(client ROOT ${engine} FOLDERS client ON service)

@@ -7,6 +7,7 @@ from groups import ALICE, BOB, ClusterCase
 from harness.wire import Refusal, fields
 from holding_quotas import log_in, write_users
 from keys import count_leases
+from remote_commands import ask
 from scene import run
 from waking_libraries import LONGEST, HashLock
 
@@ -112,7 +113,7 @@ class Fences(BookCase):
     def test_the_commit_guards_the_lock_and_the_counter(self):
         lock = HashLock(self.redis, "job", is_fenced=True)
         self.redis(f"{payment('p')} COUNTER {lock.counter} {lock.take()[1]}")
-        self.assertEqual(len(fields(self.redis("CASBOOK.FINDPAYMENT p"))["leases"]), 2)
+        self.assertEqual(len(ask("payment show B p", self.host)["leases"]), 2)
 
 
 class OnFollowers(ForwardingCase):

@@ -6,7 +6,9 @@ import shutil
 import signal
 from typing import Any
 
+import command_requests
 from cases import CASBOOK, BookCase, Case, Host
+from command_requests import read_file_blocks, write_file_blocks
 from doubts import confirming_options, has_doubts
 from groups import ClusterCase
 from payment_files import HEADER, Transfer, batch, message
@@ -215,7 +217,8 @@ class Messages(ApplyCase):
         blind = url_of(self.gateway, user="blind")
         confirm(f"apply B {self.write(message('M', batch([ALICE])))}", blind, 0, "cannot use the record")
         self.assertEqual(self.counts(self.write(message("M", batch([ALICE], "C"))), self.url), (0, 1))
-        self.redis("CASBOOK.FILEWRITE", "3", "0", "\0" * 88)  # the mark that a command of release 0.3 has left in a book
+        # A command of release 0.3 has left this mark in a book.
+        self.assertEqual(write_file_blocks(self.gateway.connect(), 3, 0, bytes(88)), 0)
         casbook("pay B --id N/B/1 --debit bank=100 --credit alice=100 --reference Invoice", self.url, 0)
         self.assertEqual(self.counts(self.write(message("N", batch([ALICE], "C"))), self.host), (0, 1))
 
@@ -247,12 +250,14 @@ class Messages(ApplyCase):
         for line in "file list B --json", "file show B M --json":
             self.assertEqual(casbook(line, self.url, 0).stdout, casbook(line, self.host, 0).stdout)
             self.assertIn("no_permission", casbook(line, url_of(self.gateway, user="till")).stdout)
-        for rights, request in (("read pay", "FILEWRITE 9 0 x"), ("read lease", "FILEWRITE 9 0 x"),
-                                ("pay lease", "FILEWRITE 9 0 x"), ("pay lease", "FILEREAD 1 0 1"), ("pay", "FILETAGS")):
+        write, read = (lambda wire: write_file_blocks(wire, 9, 0, "x")), (lambda wire: read_file_blocks(wire, 1, 0, 1))
+        for rights, send in (("read pay", write), ("read lease", write), ("pay lease", write), ("pay lease", read),
+                             ("pay", lambda wire: command_requests.ask(wire, command_requests.LIST_FILE_TAGS))):
             wire = start_with_users(self.host, f"default nopass {rights}\n", "--socket", "none").connect()
-            self.assert_refused(wire(f"CASBOOK.{request}"), "NOPERM|no_permission")
-        self.assert_refused(self.redis("CASBOOK.FILEWRITE 1 0 " + "x" * 88), "expected one link")
-        self.assert_refused(self.redis("CASBOOK.FILEWRITE 9 0 x"), "blocks of 88 bytes")
+            self.assert_refused(send(wire), "no_permission")
+        wire = self.gateway.connect()
+        self.assert_refused(write_file_blocks(wire, 1, 0, "x" * 88), "expected one link")
+        self.assert_refused(write(wire), "blocks of 88 bytes")
 
 
 class SmallHost(Host):

@@ -11,6 +11,7 @@ from typing import Any
 
 from access import hashed
 from casbook import Client, Error
+import command_requests as requests
 import flat
 from cases import CASBOOK, BookCase, Case, Gateway, GroupCase, Host, needs
 from forwarding import ForwardingCase
@@ -209,14 +210,17 @@ class SameResults(Case):
 
     def test_lists_are_whole_across_pages(self) -> None:
         host = Host(self)
-        host.configure_table("arena", accounts=2000, holds=2000)
+        host.configure_table("arena", accounts=4000, holds=4000)
         host.start().open_accounts()
         url = url_of(start_with_users(host))
-        rows = "".join(f"p{n},bank,a{n},1,EUR,payment,\nh{n},bank,,1,EUR,hold,forever\n" for n in range(1100))
+        rows = "".join(f"p{n},bank,a{n},1,EUR,payment,\nh{n},bank,,1,EUR,hold,forever\n" for n in range(2100))
         (self.folder / "rows").write_text(HEADER + ",payment_kind,hold_ttl\n" + rows)
-        self.assertEqual(ask(f"apply B {self.folder / 'rows'} --open-accounts", url)["accounts_opened"], 1100)
-        for line in "account list B", "hold list B", "payment search B --csv", "statement B bank":
+        self.assertEqual(ask(f"apply B {self.folder / 'rows'} --open-accounts", url)["accounts_opened"], 2100)
+        for line in ("account list B", "hold list B", "payment search B --csv", "statement B bank",
+                     "history B bank --limit 5000", "account list B --from 2020-01-01"):
             self.assertEqual(casbook(line, url, 0).stdout, casbook(line, host, 0).stdout, line)
+        for line, count in ("payment search B", 4200), ("statement B bank", 4202), ("history B bank --limit 5000", 4200):
+            self.assertEqual(len(casbook(line + " --json", url, 0).stdout.splitlines()), count, line)
 
 
 class Rights(BookCase):
@@ -242,9 +246,30 @@ class Rights(BookCase):
         self.assertEqual(ask("refund B unseen --id back --amount 1", blind)["outcome"], "executed")
         wire = gateway.connect()
         wire("AUTH till any")
-        self.assertEqual(wire("CASBOOK.USED", "secret\nunused"), [1, 0])
-        for request in "CASBOOK.IDS a 1", "CASBOOK.TAGGED 0", "CASBOOK.SEARCH ACCOUNT alice":
-            self.assert_refused(wire(request), "^NOPERM")
+        self.assertEqual(requests.find_answers(wire, "secret", "unused"), [[0, 0, 0, 0, 0, None], None])
+        is_executed, *_, content, _slot = requests.find_answers(wire, "sale")[0]
+        self.assertEqual((is_executed, content), (1, 0))
+        for kind, fields in ((requests.SCAN_IDS, b"\1\1a\1\1\0"), (requests.READ_TAGGED, bytes(2)),
+                             (requests.SEARCH_PAYMENTS, bytes(3) + flat.text("alice") + bytes(4))):
+            self.assert_refused(requests.ask(wire, kind, fields), "^no_permission")
+        listed = casbook("account list B --from 2020-01-01 --json", till, 0).stdout
+        self.assertEqual(re.findall(r'"account":"(\w+)"', listed), ["shop"])
+
+    def test_the_requests_of_the_command_are_checked(self) -> None:
+        wire = self.gateway.connect()
+        no_filter, far = bytes(3), b"\1" + flat.signed(-2 ** 63)
+        for kind, fields in (
+                (requests.INSPECT_PAYMENT, flat.text("x" * 200) + bytes(4)),
+                (requests.INSPECT_PAYMENT, flat.text("p") + flat.numbers(0, 1, 1 << 48 | 1, 1, 0)),  # recent, at a position
+                (requests.SEARCH_PAYMENTS, b"\1" + flat.signed(2) + b"\1" + flat.signed(1) + bytes(6)),
+                (requests.SEARCH_PAYMENTS, far + bytes(7)),
+                (requests.SEARCH_PAYMENTS, bytes(7) + flat.numbers(1, 5, 5, 0, 0)),
+                (requests.SUM_TURNOVER, no_filter + bytes(3) + flat.numbers(1, 0, 2 ** 64 - 1, 0, 0)),
+                (requests.LIST_ACCOUNTS, no_filter + flat.numbers(0, 0, 1, 1) + flat.text("") + bytes(1)),
+                (requests.READ_MOVEMENTS, flat.text("x" * 200) + bytes(3)),
+                (requests.FIND_ANSWERS, flat.numbers(8193) + flat.text("p") * 8193),
+                (requests.READ_FILE_BLOCKS, flat.numbers(1, 0, 513))):
+            self.assert_refused(requests.ask(wire, kind, fields), "^bad_argument")
 
     def test_a_password_comes_from_the_environment_and_is_never_printed(self) -> None:
         gateway = start_with_users(self.host, f"ops {hashed('s3cret')} read\n", "--socket", self.folder / "socket")

@@ -87,9 +87,8 @@ class Gateway(Client):
 
     @reading
     def find(self, id: str, position: int) -> Facts:
-        reply = self.ask("PAYMENT", id, "POSITION", position, "REFUNDED") if position else self.ask("FINDPAYMENT", id)
-        return {**self._payment(reply if position else reply["found"]["payment"]),
-                "refunded": list(map(minor_units, reply["refunded"] or ()))}
+        reply = self.ask("PAYMENT", id, *("POSITION", position) * bool(position), "REFUNDED")
+        return {**self._payment(reply), "refunded": list(map(minor_units, reply.get("refunded") or ()))}
 
     @reading
     def statement(self, account: str, from_ms: int) -> Facts:

@@ -1,12 +1,14 @@
 """A run of `apply` or of `account import` stalls, another one overtakes it, and then the first goes on."""
 import os
+import re
 
 from payment_files import HEADER, FileScene, Transfer, batch, message, proposed_words
 from scene import PATIENCE, main, until
 from small_table import SmallHost
 from tcp_relay import TcpRelay
 
-PAY, RECORD = b"CASBOOK.PAY", b"CASBOOK.FILEWRITE"
+# These are the end of a flat request's head, and the beginning of the request.
+PAY, RECORD = re.compile(rb"\x00{6}[^\x00].{1,64}\x03EUR", re.S), re.compile(rb"\x00\x00\x00\x02\x10")
 ACCOUNTS = "account,ledger,balance,state,min_available\nbank,EUR,-10,open,none\nalice,EUR,10,frozen,0\nbob,EUR,0,open,none\n"
 SAME_AS_TRANSFER = f"{HEADER},reference\nE1,bank,alice,1,EUR,Invoice /EREF/E1\n"
 APPLY_MONTH = "apply --ignore-column Month"
@@ -77,7 +79,7 @@ class Tables(StallScene):
     def test_a_run_that_cannot_be_recorded_pays_nothing(self):
         class LosingRelay(TcpRelay):
             def copy(self, source, sink, gate, record):
-                while (data := source.recv(65536)) and RECORD not in data:
+                while (data := source.recv(65536)) and not RECORD.search(data):
                     sink.sendall(data)
 
         url = f"redis://{LosingRelay(self, self.gateway.address).endpoint}"
@@ -166,13 +168,13 @@ class Imports(StallScene):
         return f"account import {book} {self.write('accounts', ACCOUNTS)} --payments {self.write(name, payments)} --units major"
 
     def test_late_payments_do_not_repeat_those_of_a_corrected_import(self):
-        resume = self.stall(self.make_line("{}", PAYMENTS), b"\nt1\r")
+        resume = self.stall(self.make_line("{}", PAYMENTS), b"\2t1\3EUR")
         self.end_turn()
         self.host.run(self.make_line("till", PAYMENTS.replace("t2", "renamed")))
         self.assertEqual((resume()[0], self.received()), (4, {"alice": 10}))
 
     def test_the_rest_of_an_import_is_carried_over(self):
-        resume = self.stall(self.make_line("{}", PAYMENTS), b"\nt1\r")
+        resume = self.stall(self.make_line("{}", PAYMENTS), b"\2t1\3EUR")
         self.host.run(f"backup till {self.folder}/backup")
         self.assertEqual(resume()[0], 0)
         journal = self.lose_work()
@@ -183,7 +185,7 @@ class Imports(StallScene):
         self.assertEqual(self.received(), {"alice": 10, "payee": 1})
 
     def test_a_late_import_undoes_no_change_of_an_account(self):
-        resume = self.stall(self.make_line("{}", PAYMENTS), b"\nt1\r")
+        resume = self.stall(self.make_line("{}", PAYMENTS), b"\2t1\3EUR")
         self.end_turn()
         self.host.run(self.make_line("till", PAYMENTS))
         self.host.run("account unfreeze till alice")

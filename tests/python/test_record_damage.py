@@ -1,6 +1,7 @@
 """No request damages the record of files, and a record with stray blocks still works."""
 import csv
 
+from command_requests import read_file_blocks, write_file_blocks
 from payment_files import HEADER, FileScene, Transfer, batch, message
 from scene import Scene, main, mark_time
 from small_table import SmallHost
@@ -25,8 +26,8 @@ class Recorded(FileScene):
         (users := self.folder / "users").write_text(f"default nopass {rights}\n")
         wire = Wire(self.host.start_gateway("--users", users, "--listen", "127.0.0.1:0", "--socket", "none").address)
         self.addCleanup(wire.close)
-        self.read = lambda series: [block.encode("latin-1") for _, block in wire("CASBOOK.FILEREAD", series, 0, 100)]
-        return lambda series, index, block: wire("CASBOOK.FILEWRITE", series, index, block.decode("latin-1"), "TIMEOUT", 100)
+        self.read = lambda series: read_file_blocks(wire, series, 0, 100)
+        return lambda series, index, block: write_file_blocks(wire, series, index, block, timeout_ms=100)
 
     def find_tag(self):
         self.apply(pain(Transfer("late", 1)), "--check", "--rejects", "tags")
@@ -93,12 +94,12 @@ class Requests(Recorded):
 
     def test_marks_keep_to_the_users_rights_and_quota(self):
         write = self.connect("pay:EUR:till- holds=5")
-        self.assertIn("NOPERM", write(3, 0, ZEROS))
+        self.assertIn("no_permission", write(3, 0, ZEROS))
         self.assertEqual([write(3, tag, ZEROS) for tag in range(1, 6)], [0] * 5)
         self.assertIn("quota_exceeded", write(3, 6, ZEROS).lower())
 
     def test_a_reader_cannot_mark_a_file(self):
-        self.assertIn("NOPERM", self.connect("read")(3, 1, ZEROS))
+        self.assertIn("no_permission", self.connect("read")(3, 1, ZEROS))
 
     def test_blocks_count_towards_the_rate(self):
         write = self.connect("read lease pay rate=2")

@@ -156,8 +156,7 @@ class OldPayments(ServedScene):
             for line in f"payment show {book} other", f"refund {book} other --id r", CAPTURE.replace("till", book):
                 self.assertEqual(self.outcome(line), "past_missing", line)
             self.assertEqual(self.outcome(f"payment show {book} other --recent"), "payment_missing")
-        for request in "CASBOOK.FINDPAYMENT other", "CASBOOK.REFUND r EUR OF other":
-            self.assertIn("past_missing", wire(request))
+        self.assertIn("past_missing", wire("CASBOOK.REFUND r EUR OF other"))
         with self.host.open_client() as client:
             self.assert_code("past_missing", client.pay, casbook.Transfer.refund("r", "EUR", "other"))
         self.assertTrue(self.host.ask(CAPTURE + " --amount 7")[0]["replayed"])

@@ -23,14 +23,6 @@ struct Attempt {
   Verdict verdict = Verdict::answered;
 };
 
-// What the program `casbook` adds to a request. It accepts more spellings than a Client, and prints
-// more of the reply.
-struct CommandExtras {
-  std::span<const service::NamedRequest> members{};  // which the Transfer only summarises
-  service::AskedLevel level{};                       // of a change
-  std::string reply{};
-};
-
 // Where an attempt by name continues. The first five have a thread each, because they block.
 // A request is in `forwarded` if its batch was already under way when the queue got it.
 enum class Step : uint8_t {
@@ -79,7 +71,6 @@ struct Request {
   HoldingPtr released;                      // the grant that it releases in the book
   std::optional<Position> unchanged_since;  // makes the change of an account safe to repeat
   uint64_t group = 0;                       // which has that position
-  std::unique_ptr<CommandExtras> command;
   std::optional<Step> step;
   Position stamp;
   std::shared_ptr<AttachedFile> file;  // in which it waits for `awaited`

@@ -24,10 +24,8 @@ bool has_own_id(const Request& request) {
 
 Resolved<AnyAnswer> declined(Error error) { return {std::move(error), Resolution::declined}; }
 
-Resolved<AnyAnswer> give_up(const Request& request, const Error& error) {
-  const bool keeps_reason =
-      request.command ? !service::is_refusal_code(error.code) : needs_operator(error.code);
-  return unresolved(keeps_reason ? error : without_retry(error));
+Resolved<AnyAnswer> give_up(const Error& error) {
+  return unresolved(needs_operator(error.code) ? error : without_retry(error));
 }
 
 Ended resolve_ending(Request& request) {
@@ -35,10 +33,10 @@ Ended resolve_ending(Request& request) {
   if (request.is_in_doubt && base::mutated(base::Mutant::client_doubt_kept))
     return unresolved(refusal);
   if (const auto& ended = request.last.result; !ended)
-    return give_up(request, request.defect ? refusal : ended.error());
+    return give_up(request.defect ? refusal : ended.error());
   if (!request.is_id_used) return declined(refusal);
   if (!std::exchange(request.was_id_used, true) && !request.defect) return std::nullopt;
-  return has_own_id(request) ? give_up(request, refusal) : declined(refusal);
+  return has_own_id(request) ? give_up(refusal) : declined(refusal);
 }
 
 }  // namespace
@@ -56,8 +54,7 @@ Attempt make_attempt(Result<AnyAnswer> result, Verdict verdict) {
 Ended resolve(Request& request) {
   auto& [result, verdict] = request.last;
   // Another change has come between the read of the account and the only attempt.
-  if (!result && result.error().code == Code::account_changed && !request.is_in_doubt &&
-      !request.command)
+  if (!result && result.error().code == Code::account_changed && !request.is_in_doubt)
     verdict = Verdict::repeat;
   if (verdict == Verdict::repeat) {
     ++request.repeat_count;
@@ -65,11 +62,10 @@ Ended resolve(Request& request) {
     return std::nullopt;
   }
   if (request.refusal) return resolve_ending(request);
-  if (result && !request.command) service::make_printable(*result);
+  if (result) service::make_printable(*result);
   if (result) return Resolved<AnyAnswer>{std::exchange(result, Code{}), Resolution::paid};
   const Error& error = result.error();
-  if (verdict == Verdict::failed || !service::is_refusal_code(error.code))
-    return give_up(request, error);
+  if (verdict == Verdict::failed || !service::is_refusal_code(error.code)) return give_up(error);
   if (error.recorded || !find_floor_key(request.asked) ||
       (!has_own_id(request) && code_settles(error.code)))
     return declined(error);

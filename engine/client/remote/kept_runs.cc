@@ -36,7 +36,7 @@ void KeptRuns::finish(Runs::iterator run, RemoteAttempts& attempts) {
     const auto paid = read_answer<Paid>(run->replies[index].value);
     return paid ? std::optional(*paid) : std::nullopt;
   });
-  partial_count_ -= !run->is_full();
+
   done.splice(done.end(), sent_, run);
   lock.unlock();
   for (size_t i = 0; i < run->size(); ++i) {
@@ -48,11 +48,14 @@ void KeptRuns::finish(Runs::iterator run, RemoteAttempts& attempts) {
 }
 
 int64_t KeptRuns::send_due(RemoteAttempts& attempts) {
-  constexpr size_t kPartialRunsMax = 4;
+  constexpr ptrdiff_t kPartialRunsMax = 4;
   const auto& facts = attempts.router().facts();
   is_one_group_.store_relaxed(facts && !facts->is_sharded);
   const std::lock_guard lock(mutex_);
   const int64_t now_ns = base::monotonic_ns();
+  // A run whose members are requests does not count, because a failed allocation may have lost it.
+  auto partial_count = std::ranges::count_if(
+      sent_, [](const Run& run) { return !run.is_full() && run.due_ns() != kNever; });
   while (!waiting_.empty()) {
     const auto run = waiting_.begin();
     if (run->size() == 0 || run->due_ns() <= now_ns) {
@@ -60,7 +63,7 @@ int64_t KeptRuns::send_due(RemoteAttempts& attempts) {
       waiting_.pop_front();
       continue;
     }
-    if (!run->is_full() && partial_count_ >= kPartialRunsMax) break;
+    if (!run->is_full() && partial_count >= kPartialRunsMax) break;
     run->replies.reserve(run->size());
     const auto take = [this, run, &attempts](GatewayReply& reply) {
       run->replies.push_back(std::move(reply));
@@ -70,7 +73,7 @@ int64_t KeptRuns::send_due(RemoteAttempts& attempts) {
         {{.bytes = run->bytes(), .is_change = true, .is_stamped = true, .ends = run->ends()},
          take,
          [this, run](bool is_sent) { return has_ended(*run, is_sent); }});
-    partial_count_ += !run->is_full();
+    partial_count += !run->is_full();
     sent_.splice(sent_.end(), waiting_, run);
   }
   int64_t due_ns = waiting_.empty() ? kNever : waiting_.front().due_ns();

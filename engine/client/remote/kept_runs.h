@@ -42,7 +42,7 @@ class KeptRuns {
   std::mutex mutex_;
   Runs waiting_;  // The last one is open unless it is full.
   Runs sent_;
-  size_t partial_count_ = 0;  // of the sent runs that are not full
+
   bool keeps_none_ = false;
 };
 

@@ -44,11 +44,6 @@ void RemoteAttempts::finish(const RequestPtr& request, Attempt attempt) {
 
 template <class Proceed>
 void RemoteAttempts::ask(const RequestPtr& request, GatewayRequest&& command, Proceed proceed) {
-  if (request->command) {
-    command.lane = Lane::payments;
-    command.is_detached = false;
-    if (command.is_change) command.level = request->command->level;
-  }
   auto done = [this, request, proceed](GatewayReply& reply) {
     reply.value ? proceed(request, reply) : finish(request, read_failure(*request, reply));
   };
@@ -104,7 +99,7 @@ void RemoteAttempts::end_acquisition(const RequestPtr& request) {
 // Even the first attempt names the account's position, because it may arrive after a later change.
 void RemoteAttempts::change_account(const RequestPtr& request, const std::string& account) {
   const uint32_t slot = slot_of(checked_account(account));
-  const bool has_position = request->is_in_doubt || request->command;
+  const bool has_position = request->is_in_doubt;
   if (!has_position) request->group = router_.identify_group(slot);
   const bool is_unsafe = request->unchanged_since ? request->group != router_.identify_group(slot)
                                                   : request->is_in_doubt;
@@ -145,7 +140,7 @@ Attempt RemoteAttempts::read_failure(Request& request, const GatewayReply& reply
     note_release(request, true);
   }
   if (reply.verdict != Verdict::answered) return {error, reply.verdict};
-  if (request.command || error.code == Code::undone) return {error};
+  if (error.code == Code::undone) return {error};
   // Another host may have the history that this one lacks.
   if (error.code == Code::past_missing && router_.group_count() == 1 &&
       ++request.gap_count < router_.count_gateways()) {
@@ -157,10 +152,6 @@ Attempt RemoteAttempts::read_failure(Request& request, const GatewayReply& reply
 }
 
 Attempt RemoteAttempts::read_success(Request& request, GatewayReply& reply) {
-  if (request.command) {
-    request.command->reply = std::move(*reply.value);
-    return {AnyAnswer(Done{})};
-  }
   auto answer = read_answer_of(request.asked, reply.value);
   if (answer) return {std::move(answer)};
   if (!is_read(request.asked)) request.is_in_doubt = true;

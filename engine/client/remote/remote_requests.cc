@@ -2,8 +2,6 @@
 
 #include "client/calls/answer_views.h"
 #include "client/remote/remote_holding.h"
-#include "service/requests/command_requests.h"
-#include "service/requests/request_fields.h"
 #include "service/requests/validation.h"
 
 namespace casbook::client {
@@ -92,10 +90,6 @@ Result<GatewayRequest> write_request(const Request& request, const BookFacts& fa
     if (rest.cursor != "now") rest.wait = find_wait_left(request);
     sent.waits = rest.wait.count() != 0;
     sent.bytes = service::flat::encode(service::Family::client, AnyRequest(std::move(rest)));
-  } else if (pays && request.command) {
-    service::TextCommand text{service::write_command(request.command->members)};
-    if (request.command->members[0].has_own_id()) text.words.emplace_back("BALANCES");
-    sent.bytes = service::flat::encode(service::Family::command, service::CommandRequest(text));
   } else if (is_list_of_one(asked)) {
     sent.bytes = service::flat::encode(service::Family::client, AnyRequest(transfers_of(asked)[0]));
   } else {

@@ -206,9 +206,7 @@ Result<void> GatewayConnection::take_outcome(uint64_t tag, std::string_view byte
   service::flat::Reader reader(bytes);
   bool is_answer = false;
   Position position;
-  if (!bytes.empty() && bytes[0] > 1) {
-    exchange.outcomes.emplace_back(std::string(bytes));  // of a TextCommand
-  } else if (reader.read(is_answer) && is_answer && reader.read(position)) {
+  if (reader.read(is_answer) && is_answer && reader.read(position)) {
     note_position(exchange.request, position);
     exchange.outcomes.emplace_back(std::in_place_type<std::string>, reader.rest());
   } else if (service::Failure failure; !is_answer && reader.read_last(failure)) {

@@ -14,8 +14,8 @@ namespace {
 // Answers the ids of each step, and passes the steps whose ids are new to the DryRunBook.
 class Forecaster {
  public:
-  Forecaster(const Plan& plan, service::LedgerService& book,
-             std::span<const AccountOptions> opening, const StepSink& sink)
+  Forecaster(const Plan& plan, client::CommandBook& book, std::span<const AccountOptions> opening,
+             const StepSink& sink)
       : plan_(plan),
         book_(book),
         source_(open_dry_source(book)),
@@ -195,7 +195,7 @@ class Forecaster {
   static constexpr uint64_t kNotKept = UINT64_MAX;  // the row leaves no answer under its id
 
   const Plan& plan_;
-  service::LedgerService& book_;
+  client::CommandBook& book_;
   const std::unique_ptr<DryRunSource> source_;
   DryRunBook dry_;
   const StepSink& sink_;
@@ -209,13 +209,13 @@ class Forecaster {
 
 }  // namespace
 
-Result<Forecast> forecast(const Plan& plan, service::LedgerService& book,
+Result<Forecast> forecast(const Plan& plan, client::CommandBook& book,
                           std::span<const AccountOptions> opening, RejectsFile& rejects,
                           const StepSink& sink) {
   return Forecaster(plan, book, opening, sink).run(rejects, false);
 }
 
-Result<void> recall_answers(const Plan& plan, service::LedgerService& book, const StepSink& sink) {
+Result<void> recall_answers(const Plan& plan, client::CommandBook& book, const StepSink& sink) {
   RejectsFile unlisted("");
   const auto read = Forecaster(plan, book, {}, sink).run(unlisted, true);
   return read ? Result<void>() : read.error();

@@ -2,8 +2,8 @@
 // process paid. Only reads. It does not foresee a book that gets full, nor ids that are too old.
 #pragma once
 
+#include "client/direct/command_book.h"
 #include "files/reports/apply_summary.h"
-#include "service/ledger_service.h"
 #include "support/amount_text.h"
 
 namespace casbook::files {
@@ -15,11 +15,11 @@ struct Forecast {
 };
 
 // `opening` has the options of new accounts by ledger. If it is empty, no account is opened.
-Result<Forecast> forecast(const Plan& plan, service::LedgerService& book,
+Result<Forecast> forecast(const Plan& plan, client::CommandBook& book,
                           std::span<const AccountOptions> opening, RejectsFile& rejects,
                           const StepSink& sink);
 
 // Passes on the answer that the book already has for each step, or else payment_missing.
-Result<void> recall_answers(const Plan& plan, service::LedgerService& book, const StepSink& sink);
+Result<void> recall_answers(const Plan& plan, client::CommandBook& book, const StepSink& sink);
 
 }  // namespace casbook::files

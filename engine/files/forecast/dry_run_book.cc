@@ -93,7 +93,7 @@ book::HoldCell make_hold_cell(const PaymentId& id, const SpoolMap::Value& words)
   return hold;
 }
 
-DryRunBook::DryRunBook(const Plan& plan, service::LedgerService& book, DryRunSource& source,
+DryRunBook::DryRunBook(const Plan& plan, client::CommandBook& book, DryRunSource& source,
                        std::span<const AccountOptions> opening)
     : plan_(plan), book_(book), source_(source), opening_(opening), age_ms_(source.age_ms()) {}
 

@@ -35,7 +35,7 @@ class DryRunPayments {
 // NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): the class is final
 class DryRunBook final : book::PlanSource {
  public:
-  DryRunBook(const Plan& plan, service::LedgerService& book, DryRunSource& source,
+  DryRunBook(const Plan& plan, client::CommandBook& book, DryRunSource& source,
              std::span<const AccountOptions> opening);
 
   // Also finds the accounts that the run would open.
@@ -66,7 +66,7 @@ class DryRunBook final : book::PlanSource {
   Result<void> read_refunds(book::PlannedRefunds& refunds) override;
 
   const Plan& plan_;
-  service::LedgerService& book_;
+  client::CommandBook& book_;
   DryRunSource& source_;
   const std::span<const AccountOptions> opening_;
   const int64_t age_ms_;

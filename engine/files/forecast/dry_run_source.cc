@@ -8,7 +8,9 @@ namespace casbook::files {
 
 namespace {
 
-bool is_hold_due(const HoldInfo& hold) { return hold.remaining && hold.remaining->count() <= 0; }
+bool is_hold_due(const client::HoldView& hold) {
+  return hold.remaining && hold.remaining->count() <= 0;
+}
 
 // The gateway does not show which posting was refused, but often only one can have been.
 Error repeat_refusal(Code code, const Payment& payment) {
@@ -35,12 +37,12 @@ Result<void> DryRunSource::read_answers(const Plan& plan) {
 }
 
 book::AccountState DryRunSource::read_account(uint32_t index) {
-  const auto account = book_.recall_account({index, 0});
+  const auto account = book_.recall_account(index);
   if (!account) return {};
-  const AccountInfo& info = account->info;
-  book::AccountState state{.traits = book::kOpened | info.account.ledger,
-                           .available = account->balance.available,
-                           .held = account->balance.held};
+  const client::AccountView& info = account->view;
+  book::AccountState state{.traits = book::kOpened | account->handle.ledger,
+                           .available = info.available,
+                           .held = info.held};
   state.traits |= static_cast<uint64_t>(info.frozen) * book::kDebitsFrozen;
   if (info.closed) state.traits |= book::kClosed;
   set_dry_limits(state, info.limits);
@@ -48,26 +50,27 @@ book::AccountState DryRunSource::read_account(uint32_t index) {
 }
 
 Result<book::HoldCell> DryRunSource::recall_hold(const PaymentId& id) {
-  const auto hold = book_.hold(id);
+  const auto hold = book_.find_hold(id);
   if (!hold && hold.error().code == Code::hold_missing) return book::HoldCell{};
   if (!hold) return hold.error();
   book::HoldCell cell =
-      make_hold_cell(id, {book::hold_info(hold->state, id.value, hold->account.index),
-                          static_cast<uint64_t>(hold->amount)});
-  cell.image.value[book::kHoldCaptured] = static_cast<uint64_t>(hold->captured);
-  if (is_hold_due(*hold)) cell.image.value[book::kHoldDue] = 0;
+      make_hold_cell(id, {book::hold_info(hold->view.state, id.value, hold->handle.index),
+                          static_cast<uint64_t>(hold->view.amount)});
+  cell.image.value[book::kHoldCaptured] = static_cast<uint64_t>(hold->view.captured);
+  if (is_hold_due(hold->view)) cell.image.value[book::kHoldDue] = 0;
   return cell;
 }
 
 Result<std::deque<PaymentId>> DryRunSource::list_due_holds(uint32_t account) {
   std::deque<PaymentId> due;
-  const auto reading = book_.recall_account({account, 0});
-  if (!reading || reading->balance.held == 0) return due;
-  const auto holds = book_.holds(reading->info.account);
-  if (!holds) return holds.error();
-  for (const HoldInfo& hold : *holds)
-    if (is_hold_due(hold)) due.push_back(hold.id);
-  return due;
+  const auto holder = book_.recall_account(account);
+  if (!holder || holder->view.held == 0) return due;
+  const auto read =
+      book_.read_items(service::ListOpenHolds{holder->view.id}, [&](const client::HoldView& hold) {
+        if (const auto id = PaymentId::parse(hold.id); id && is_hold_due(hold)) due.push_back(*id);
+        return true;
+      });
+  return read ? Result(due) : read.error();
 }
 
 Result<PaymentInfo> DryRunSource::find_original(const Refund& refund) {
@@ -79,9 +82,13 @@ Result<PaymentInfo> DryRunSource::find_original(const Refund& refund) {
 }
 
 Result<book::Refunded> DryRunSource::find_refunded(const PaymentInfo& original) {
-  const auto report = book_.report_payment({original.id, original.position});
-  if (!report) return report.error();
-  return report->refunded ? Result(*report->refunded) : book::refunds_forgotten();
+  const auto found = book_.inspect({original.id, original.position}, false);
+  if (!found) return found.error();
+  if (found->lacks_refunded) return book::refunds_forgotten();
+  book::Refunded sums{};
+  std::ranges::transform(found->payment.view.postings, sums.begin(),
+                         [](const auto& posting) { return posting.refunded.value_or(0); });
+  return sums;
 }
 
 Result<std::optional<book::IdAnswer>> DryRunSource::find_answer(const book::Compound& request,
@@ -93,11 +100,10 @@ Result<std::optional<book::IdAnswer>> DryRunSource::find_answer(const book::Comp
   if (!*kept && hold.index == 0) return std::optional<book::IdAnswer>();
   const uint64_t content = book::content_of(request, index);
   // A hold that has outlived its ID keeps the content itself.
-  const auto held_content = *kept ? uint64_t{0} : book_.find_hold_content(payment.id());
-  if (!held_content) return held_content.error();
-  const auto [book_content, code, position] = kept->value_or(SpoolMap::Value{*held_content});
-  const Payment sent = book_.with_book_handles(payment);
-  const auto in_book = book::Compound::of_one(sent, request.terms_of(index));
+  const auto held = *kept ? service::HoldDetails{} : book_.find_hold(payment.id());
+  if (!held) return held.error();
+  const auto [book_content, code, position] = kept->value_or(SpoolMap::Value{held->content});
+  const auto in_book = book::Compound::of_one(payment, request.terms_of(index));
   const bool is_same = book::content_of(in_book, 0) == book_content;
   return std::optional(book::IdAnswer{.code = static_cast<uint8_t>(code),
                                       .position = position,
@@ -110,7 +116,8 @@ Result<Receipt> DryRunSource::answer_again(const book::SentPayment& sent,
   if (answer.content == sent.content)
     return repeat_refusal(static_cast<Code>(answer.code), sent.payment);
   Error conflict{.code = Code::payment_conflict};
-  if (const auto first = book_.find_recent(sent.payment.id()); first && first->payment.record_held)
+  if (const auto first = book_.find_payment({.id = sent.payment.id(), .is_recent = true});
+      first && first->payment.record_held)
     conflict = book::describe_conflict(sent, first->payment);
   return conflict;
 }

@@ -11,10 +11,10 @@
 
 namespace casbook::files {
 
-// It reads through the ledger service. A subclass adds what only the tables of a local book show.
+// It reads through requests. A subclass adds what only the tables of a local book show.
 class DryRunSource {
  public:
-  explicit DryRunSource(service::LedgerService& book) : book_(book) {}
+  explicit DryRunSource(client::CommandBook& book) : book_(book) {}
   virtual ~DryRunSource() = default;
 
   // Reads the answers to the plan's IDs at once.
@@ -46,7 +46,7 @@ class DryRunSource {
  protected:
   Result<void> keep_answers(std::span<const PaymentId> ids);
 
-  service::LedgerService& book_;
+  client::CommandBook& book_;
   SpoolMap answers_;  // {the book's content, code, position}
 };
 
@@ -55,6 +55,6 @@ book::HoldCell make_hold_cell(const PaymentId& id, const SpoolMap::Value& words)
 void set_dry_limits(book::AccountState& state, const AccountLimits& limits);
 
 // `book` must outlive the result.
-std::unique_ptr<DryRunSource> open_dry_source(service::LedgerService& book);
+std::unique_ptr<DryRunSource> open_dry_source(client::CommandBook& book);
 
 }  // namespace casbook::files

@@ -11,7 +11,7 @@ namespace {
 
 class LocalDryRunSource final : public DryRunSource {
  public:
-  explicit LocalDryRunSource(service::LedgerService& book)
+  explicit LocalDryRunSource(client::CommandBook& book)
       : DryRunSource(book),
         core_(BookAccess::core_of(*book.local())),
         hold_table_(core_->store, core_->tables),
@@ -104,7 +104,7 @@ class LocalDryRunSource final : public DryRunSource {
 
 }  // namespace
 
-std::unique_ptr<DryRunSource> open_dry_source(service::LedgerService& book) {
+std::unique_ptr<DryRunSource> open_dry_source(client::CommandBook& book) {
   return book.local() ? std::make_unique<LocalDryRunSource>(book)
                       : std::make_unique<DryRunSource>(book);
 }

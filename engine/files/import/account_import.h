@@ -35,7 +35,7 @@ struct ImportOptions {
 // Of `options` it takes those that say how any table is read. Errors: io_error; bad_argument for
 // the first bad line.
 Result<AccountsFile> read_accounts_file(const std::string& path, const PlanOptions& options,
-                                        ImportOptions import, service::LedgerService& book);
+                                        ImportOptions import, client::CommandBook& book);
 
 // The refusal of a file whose amounts may be in minor units.
 Error refuse_whole_numbers();
@@ -51,7 +51,7 @@ struct ImportDifference {
 // Compares every column of every account, and each payment. Unless `is_partial`, the book may have
 // no other account in the file's ledgers.
 Result<void> compare_with_book(const AccountsFile& file, const Plan& payments, bool is_partial,
-                               service::LedgerService& book,
+                               client::CommandBook& book,
                                const std::function<void(const ImportDifference&)>& report);
 
 // The ordinary payments that give imported accounts their balances.
@@ -93,16 +93,16 @@ class ImportRun {
 
   // Changes nothing. Returns how many accounts are new. Errors: bad_argument if an account or a
   // payment ID of the book contradicts the import.
-  Result<uint64_t> compare(service::LedgerService& book);
+  Result<uint64_t> compare(client::CommandBook& book);
   uint64_t count_unpaid_steps() const { return unpaid_steps_; }
-  Result<void> open_accounts(service::LedgerService& book);
+  Result<void> open_accounts(client::CommandBook& book);
   // Gives the accounts their limits and states, and warns of a state that it leaves.
   // `confirm_turn` must fail if another import may have run since compare().
-  Result<void> finish_accounts(service::LedgerService& book,
+  Result<void> finish_accounts(client::CommandBook& book,
                                const std::function<Result<void>()>& confirm_turn);
   // Returns how many accounts have another balance than in the file. Errors: undone if the book
   // lacks a part of the import.
-  Result<uint64_t> verify(service::LedgerService& book);
+  Result<uint64_t> verify(client::CommandBook& book);
 
  private:
   struct Progress {
@@ -117,12 +117,12 @@ class ImportRun {
     Sum expected = 0;  // the balance once the unpaid steps are paid
   };
 
-  Result<void> read_accounts(service::LedgerService& book);
-  Result<void> take_account(size_t place, const service::AccountReading& reading);
-  Result<void> compare_stage(service::LedgerService& book, size_t stage, bool has_begun);
+  Result<void> read_accounts(client::CommandBook& book);
+  Result<void> take_account(size_t place, const client::AccountView& info);
+  Result<void> compare_stage(client::CommandBook& book, size_t stage, bool has_begun);
   Result<void> expect_right_outcome(size_t place) const;
-  Result<void> expect_no_other_import(service::LedgerService& book) const;
-  Result<void> expect_no_other_openings(service::LedgerService& book) const;
+  Result<void> expect_no_other_import(client::CommandBook& book) const;
+  Result<void> expect_no_other_openings(client::CommandBook& book) const;
 
   ImportPlan& plan_;
   const std::vector<ImportedAccount>& accounts_;

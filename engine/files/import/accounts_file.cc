@@ -73,7 +73,7 @@ struct LedgerSums {
 class AccountsReader {
  public:
   AccountsReader(AccountsFile& file, const PlanOptions& options, ImportOptions import,
-                 service::LedgerService& book)
+                 client::CommandBook& book)
       : file_(file),
         options_(options),
         import_(import),
@@ -329,7 +329,7 @@ class AccountsReader {
   AccountsFile& file_;
   const PlanOptions& options_;
   const ImportOptions import_;
-  service::LedgerService& book_;
+  client::CommandBook& book_;
   ChangedIds changed_ids_;
   std::vector<KnownColumn> known_;  // by field
   std::vector<TableColumn> columns_;
@@ -348,7 +348,7 @@ Error refuse_whole_numbers() {
 }
 
 Result<AccountsFile> read_accounts_file(const std::string& path, const PlanOptions& options,
-                                        ImportOptions import, service::LedgerService& book) {
+                                        ImportOptions import, client::CommandBook& book) {
   auto input = InputFile::open(path, options.file.encoding);
   if (!input) return input.error();
   AccountsFile file;

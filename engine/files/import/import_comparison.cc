@@ -23,18 +23,18 @@ AccountCells list_account_cells(const ImportedAccount& account, const LedgerInfo
 }  // namespace
 
 Result<void> compare_with_book(const AccountsFile& file, const Plan& payments, bool is_partial,
-                               service::LedgerService& book,
+                               client::CommandBook& book,
                                const std::function<void(const ImportDifference&)>& report) {
   std::set<std::string> ledgers;
   for (const ImportedAccount& account : file.accounts)
     ledgers.insert(file.ledgers[account.ledger].name);
   std::vector<bool> is_found(file.accounts.size());
-  const auto add = [&](const service::AccountReading& reading) {
-    const AccountInfo& info = reading.info;
-    const std::string id = info.id.value.text();
-    const auto place = file.places.find(info.id.value.canonical().text());
+  const auto add = [&](const service::AccountDetails& details) {
+    const client::AccountView& info = details.view;
+    const std::string& id = info.id;
+    const auto place = file.places.find(key_of(id));
     if (place == file.places.end()) {
-      const bool is_expected = is_counter_account(id) && reading.balance.available == 0;
+      const bool is_expected = is_counter_account(id) && info.available == 0;
       if (!is_partial && !is_expected && ledgers.contains(info.ledger))
         report({0, id, "account", "missing", "exists"});
       return true;
@@ -42,16 +42,15 @@ Result<void> compare_with_book(const AccountsFile& file, const Plan& payments, b
     is_found[place->second] = true;
     const ImportedAccount& account = file.accounts[place->second];
     const AccountCells wanted = list_account_cells(account, file.ledgers[account.ledger]);
-    const AccountCells found =
-        list_account_cells({id, 0, 0, info.code, reading.balance.available, reading.balance.held,
-                            info.limits, info.frozen, info.closed},
-                           {.name = info.ledger, .scale = info.scale});
+    const AccountCells found = list_account_cells(
+        {id, 0, 0, info.code, info.available, info.held, info.limits, info.frozen, info.closed},
+        {.name = info.ledger, .scale = info.scale});
     for (size_t i = 0; i < wanted.size(); ++i)
       if (wanted[i] != found[i])
         report({account.line, account.id, wanted[i].first, wanted[i].second, found[i].second});
     return true;
   };
-  auto listed = book.list_accounts({{}, [](const auto&) { return true; }}, {[] {}, add});
+  auto listed = book.read_items(service::ListAccounts{}, add);
   for (size_t i = 0; listed && i < is_found.size(); ++i)
     if (!is_found[i])
       report({file.accounts[i].line, file.accounts[i].id, "account", "exists", "missing"});

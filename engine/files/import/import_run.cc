@@ -25,7 +25,7 @@ Error name_account(Error error, const ImportedAccount& account) {
 }
 
 // Returns for each step whether the book has an answer under its ID.
-Result<std::vector<bool>> find_answered_steps(const Plan& stage, service::LedgerService& book) {
+Result<std::vector<bool>> find_answered_steps(const Plan& stage, client::CommandBook& book) {
   std::vector<bool> is_answered;
   std::vector<PaymentId> ids;
   const auto look_up = [&]() -> Result<void> {
@@ -47,21 +47,20 @@ Result<std::vector<bool>> find_answered_steps(const Plan& stage, service::Ledger
 
 }  // namespace
 
-Result<void> ImportRun::take_account(size_t place, const service::AccountReading& reading) {
+Result<void> ImportRun::take_account(size_t place, const client::AccountView& info) {
   const ImportedAccount& account = accounts_[place];
-  const AccountInfo& info = reading.info;
   const bool is_added = account.line == 0;
   Progress& progress = progress_[place];
   progress.exists = true;
-  progress.expected = Sum{reading.balance.available} + reading.balance.held;
+  progress.expected = Sum{info.available} + info.held;
   progress.has_final_limits = is_added || info.limits == account.limits;
   progress.has_final_state = is_added || (account.is_closed ? info.closed
                                                             : account.frozen == Frozen::no ||
                                                                   info.frozen == account.frozen);
-  progress.has_final_balance = is_added || (reading.balance.available == account.available &&
-                                            reading.balance.held == account.held);
+  progress.has_final_balance =
+      is_added || (info.available == account.available && info.held == account.held);
   progress.is_blocked = info.closed || info.frozen != Frozen::no;
-  progress.has_money = !is_added && (reading.balance.available != 0 || reading.balance.held != 0);
+  progress.has_money = !is_added && (info.available != 0 || info.held != 0);
   if (info.ledger != plan_.file.ledgers[account.ledger].name)
     return refuse_account(account, "exists in the ledger " + info.ledger);
   if (!is_added && info.code != account.code)
@@ -72,19 +71,19 @@ Result<void> ImportRun::take_account(size_t place, const service::AccountReading
                    " and max_available " + format_limit(info.limits.max_available, info.scale));
 }
 
-Result<void> ImportRun::read_accounts(service::LedgerService& book) {
+Result<void> ImportRun::read_accounts(client::CommandBook& book) {
   progress_.assign(accounts_.size(), {});
   Result<void> taken;
-  const auto add = [&](const service::AccountReading& reading) {
-    const auto place = plan_.file.places.find(reading.info.id.value.canonical().text());
-    if (place != plan_.file.places.end()) taken = take_account(place->second, reading);
+  const auto add = [&](const service::AccountDetails& listed) {
+    const auto place = plan_.file.places.find(key_of(listed.view.id));
+    if (place != plan_.file.places.end()) taken = take_account(place->second, listed.view);
     return static_cast<bool>(taken);
   };
-  const auto listed = book.list_accounts({{}, [](const auto&) { return true; }}, {[] {}, add});
+  const auto listed = book.read_items(service::ListAccounts{}, add);
   return listed ? taken : listed;
 }
 
-Result<void> ImportRun::compare_stage(service::LedgerService& book, size_t stage, bool has_begun) {
+Result<void> ImportRun::compare_stage(client::CommandBook& book, size_t stage, bool has_begun) {
   Plan& plan = plan_.stages[stage];
   if (plan.rows == 0) return {};
   const auto is_answered = find_answered_steps(plan, book);
@@ -118,7 +117,7 @@ Result<void> ImportRun::compare_stage(service::LedgerService& book, size_t stage
 }
 
 // An earlier form of the file may have had a balance where this one has none.
-Result<void> ImportRun::expect_no_other_openings(service::LedgerService& book) const {
+Result<void> ImportRun::expect_no_other_openings(client::CommandBook& book) const {
   std::vector<size_t> places;
   for (size_t i = 0; i < accounts_.size(); ++i)
     if (progress_[i].exists && !plan_.has_opening[i]) places.push_back(i);
@@ -136,22 +135,19 @@ Result<void> ImportRun::expect_no_other_openings(service::LedgerService& book) c
 }
 
 // A file whose accounts were renamed would bring the same money in again.
-Result<void> ImportRun::expect_no_other_import(service::LedgerService& book) const {
+Result<void> ImportRun::expect_no_other_import(client::CommandBook& book) const {
   std::set<std::string> ledgers;  // that have had an import, and get further opening balances
   for (size_t i = 0; i < accounts_.size(); ++i)
     if (is_counter_account(accounts_[i].id) && progress_[i].exists && progress_[i].has_unpaid_step)
       ledgers.insert(plan_.file.ledgers[accounts_[i].ledger].name);
   if (plan_.is_partial || ledgers.empty()) return {};
   std::vector<ImportedAccount> others;
-  const auto takes = [&](const AccountInfo& info) {
-    return ledgers.contains(info.ledger) &&
-           !plan_.file.places.contains(info.id.value.canonical().text());
-  };
-  const auto add = [&](const service::AccountReading& reading) {
-    others.push_back({reading.info.id.value.text()});
+  const auto add = [&](const service::AccountDetails& listed) {
+    if (ledgers.contains(listed.view.ledger) && !plan_.file.places.contains(key_of(listed.view.id)))
+      others.push_back({listed.view.id});
     return true;
   };
-  if (auto listed = book.list_accounts({{}, takes}, {[] {}, add}); !listed) return listed;
+  if (auto listed = book.read_items(service::ListAccounts{}, add); !listed) return listed;
   for (size_t first = 0; first < others.size(); first += kIdsInQuery) {
     std::vector<PaymentId> ids;
     std::vector<size_t> places;
@@ -189,7 +185,7 @@ Result<void> ImportRun::expect_right_outcome(size_t place) const {
                                           : ""));
 }
 
-Result<uint64_t> ImportRun::compare(service::LedgerService& book) {
+Result<uint64_t> ImportRun::compare(client::CommandBook& book) {
   auto done = read_accounts(book);
   const auto missing =
       static_cast<uint64_t>(std::ranges::count(progress_, false, &Progress::exists));
@@ -216,7 +212,7 @@ Result<uint64_t> ImportRun::compare(service::LedgerService& book) {
 }
 
 // The book opens a list of accounts with the same options in one call.
-Result<void> ImportRun::open_accounts(service::LedgerService& book) {
+Result<void> ImportRun::open_accounts(client::CommandBook& book) {
   constexpr size_t kSortedAccountsMax = 16'384;
   const auto options_of = [this](size_t place) {
     const AccountLimits& limits = plan_.interim_limits[place];
@@ -244,7 +240,7 @@ Result<void> ImportRun::open_accounts(service::LedgerService& book) {
   return book.check_answered();
 }
 
-Result<void> ImportRun::finish_accounts(service::LedgerService& book,
+Result<void> ImportRun::finish_accounts(client::CommandBook& book,
                                         const std::function<Result<void>()>& confirm_turn) {
   // A change has no guard. So it depends on a reading that was made during this run's turn.
   const auto send = [&](const auto& request) {
@@ -258,7 +254,7 @@ Result<void> ImportRun::finish_accounts(service::LedgerService& book,
     const Progress& progress = progress_[i];
     client::ChangeAccount change{account.id};
     if (progress.exists ? !progress.has_final_limits : plan_.interim_limits[i] != account.limits)
-      change.bounds = service::bounds_of(account.limits);
+      change.bounds = client::bounds_of(account.limits);
     // After a complete import, an account may have been unfrozen or reopened in order to use it.
     const bool needs_state =
         !progress.has_final_state &&
@@ -275,7 +271,7 @@ Result<void> ImportRun::finish_accounts(service::LedgerService& book,
   return {};
 }
 
-Result<uint64_t> ImportRun::verify(service::LedgerService& book) {
+Result<uint64_t> ImportRun::verify(client::CommandBook& book) {
   Error undone = base::error_of(Code::undone, "a recovery or failover undid a part of the import");
   if (auto read = read_accounts(book); !read) return read.error();
   uint64_t differences = 0;

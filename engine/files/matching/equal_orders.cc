@@ -81,7 +81,7 @@ std::string name_version(const FileEntry& file) {
 
 class EqualOrderFinder {
  public:
-  EqualOrderFinder(Plan& plan, service::LedgerService& book, const EqualOrderSearch& search)
+  EqualOrderFinder(Plan& plan, client::CommandBook& book, const EqualOrderSearch& search)
       : plan_(plan), book_(book), search_(search) {}
 
   Result<void> run() {
@@ -249,29 +249,33 @@ class EqualOrderFinder {
   Result<void> compare_payments() {
     if (auto listed = list_own_orders(); !listed) return listed;
     std::unordered_map<uint64_t, EqualOrders> equal;
-    service::Names names = book_.names();
-    const auto add = [&](const PaymentInfo& payment) {
-      std::string file = service::find_file_in_id(payment.id).value_or("");
+    const auto add = [&](const service::PaymentDetails& details) {
+      const client::PaymentView& payment = details.view;
+      const auto id = PaymentId::parse(payment.id);
+      if (!id || payment.postings.size() != 2) return true;
+      std::string file = service::find_file_in_id(*id).value_or("");
       const auto is_own = [&](const FileEntry* own) {
         return own->tag == payment.user_data[0] || own->tag == service::tag_of_file(file);
       };
-      if ((file.empty() && !service::may_be_hashed_id(payment.id)) || !payment.executed ||
-          payment.posting_count != 2 || std::ranges::any_of(search_.files, is_own))
+      if ((file.empty() && !service::may_be_hashed_id(*id)) ||
+          std::ranges::any_of(search_.files, is_own))
         return true;
-      const std::array cells{names.party(payment, 0), names.party(payment, 1),
-                             names.amount(payment.postings[1].account, payment.postings[1].amount)};
-      OrderText text{.debit_account = cells[0], .credit_account = cells[1], .amount = cells[2]};
-      text.reference = payment.reference();
+      const client::PostingView& credit = payment.postings[1];
+      const std::string amount = format_amount(credit.amount, credit.scale);
+      OrderText text{.debit_account = payment.postings[0].account,
+                     .credit_account = credit.account,
+                     .amount = amount};
+      text.reference = payment.reference;
       if (file.ends_with('/')) file.pop_back();
       // A reference without a tag may be a text or an EndToEndId.
       for (const std::string_view own : {find_end_to_end_id(text.reference), text.reference})
         for (const uint64_t key : make_money_keys(text, own).all())
           if (std::ranges::binary_search(new_keys_, key))
-            equal[key].paid[kAnyDay] = {payment.position.lsn(), payment.time_ms,
-                                        payment.id.value.text(), file};
+            equal[key].paid[kAnyDay] = {payment.position.lsn(), payment.time_ms, payment.id, file};
       return true;
     };
-    const auto searched = book_.search_payments({}, {[] {}, add, [](const PaymentInfo&) {}});
+    auto searched = book_.expect_one_book("a search");
+    if (searched) searched = book_.read_items(service::SearchPayments{}, add);
     note_paid_orders(equal);
     if (!searched)
       plan_.doubts.add_of_unpaid(
@@ -302,7 +306,7 @@ class EqualOrderFinder {
   }
 
   Plan& plan_;
-  service::LedgerService& book_;
+  client::CommandBook& book_;
   const EqualOrderSearch& search_;
   FileRecords records_{book_};
   std::vector<KeyedOrder> orders_;  // of the plan, sorted by key and ID
@@ -314,7 +318,7 @@ class EqualOrderFinder {
 
 }  // namespace
 
-Result<void> find_equal_orders(Plan& plan, service::LedgerService& book,
+Result<void> find_equal_orders(Plan& plan, client::CommandBook& book,
                                const EqualOrderSearch& search) {
   // The IDs of an export are a book's, which never exports a payment under another.
   if (plan.form.header.is_export || !std::ranges::contains(plan.is_new, true)) return {};

@@ -17,7 +17,7 @@ struct EqualOrderSearch {
 };
 
 // Doubts each such row. Precondition: the plan has Plan::is_new.
-Result<void> find_equal_orders(Plan& plan, service::LedgerService& book,
+Result<void> find_equal_orders(Plan& plan, client::CommandBook& book,
                                const EqualOrderSearch& search);
 
 }  // namespace casbook::files

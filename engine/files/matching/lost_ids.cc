@@ -8,7 +8,7 @@
 
 namespace casbook::files {
 
-Result<void> doubt_lost_ids(Plan& plan, service::LedgerService& book) {
+Result<void> doubt_lost_ids(Plan& plan, client::CommandBook& book) {
   const auto may_lack = book.may_lack_ids();
   if (!may_lack) return may_lack.error();
   if (!*may_lack) return {};

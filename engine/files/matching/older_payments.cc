@@ -1,5 +1,7 @@
 #include "files/matching/older_payments.h"
 
+#include <ranges>
+
 #include <casbook/remote_account.h>
 
 #include "base/error.h"
@@ -7,10 +9,12 @@
 #include "book/ids/retry_id.h"
 #include "files/formats/pain.h"
 #include "files/formats/remittance.h"
+#include "files/matching/known_ids.h"
 #include "files/plan/account_names.h"
 #include "files/plan/batch_ids.h"
 #include "files/plan/due_rows.h"
 #include "service/history/file_payment_ids.h"
+#include "service/queries/payment_details.h"
 
 namespace casbook::files {
 
@@ -19,16 +23,13 @@ namespace {
 class OlderMatcher {
  public:
   OlderMatcher(const OlderSearch& search, RecordedFile& input)
-      : search_(search),
-        input_(input),
-        header_(input.entry.header),
-        ids_(search.book.open_known_ids()) {}
+      : search_(search), input_(input), header_(input.entry.header), ids_(search.book) {}
 
   Result<std::vector<Order>> run() {
     for (size_t i = 0; i < input_.orders.size(); ++i) add_row(i);
     if (auto collected = collect_answers(); !collected) return collected.error();
-    std::vector<service::KnownId> left;
-    for (const service::KnownId& answer : answers_)
+    std::vector<KnownId> left;
+    for (const KnownId& answer : answers_)
       if (!try_match(answer) && answer.is_executed) left.push_back(answer);
     if (auto sound = header_.is_of_rejects ? reject_changed(left) : expect_none_left(left); !sound)
       return sound.error();
@@ -85,15 +86,15 @@ class OlderMatcher {
         row.omits_key = omits_key;
         row.uses_other_form = uses_other_form;
         if (const auto payment = make_payment(row))
-          for (const uint64_t content : ids_->hash_contents(*payment))
+          for (const uint64_t content : ids_.hash_contents(*payment))
             forms_.emplace(content, Form{index, omits_key, uses_other_form});
       }
   }
 
   Result<void> note_as_own(std::span<const PaymentId> ids) {
-    ids_->prefetch(ids);
+    ids_.prefetch(ids);
     for (const PaymentId& id : ids) {
-      const auto position = ids_->find_position(id);
+      const auto position = ids_.find_position(id);
       if (!position) return position.error();
       if (*position != Position{}) own_positions_.insert(*position);
     }
@@ -103,7 +104,7 @@ class OlderMatcher {
   // A hashed ID does not show its message. So this tries the IDs of the file's batches, and
   // continues past the end of each, where an earlier version may have had more transfers.
   Result<void> probe_transfer_ids() {
-    ids_->prefetch(own_ids_);  // A scan through a gateway then includes them.
+    ids_.prefetch(own_ids_);  // A scan then includes them.
     std::vector<PaymentId> ids;
     if (header_.is_of_rejects)
       std::ranges::copy_if(own_ids_, std::back_inserter(ids), service::may_be_hashed_id);
@@ -128,19 +129,26 @@ class OlderMatcher {
       if (const auto first = search_.older.tags.find(wanted);
           first != search_.older.tags.end() && (from == Position{} || first->second < from.lsn()))
         from = Position::of(1, first->second);
-    const auto gap = ids_->read_payments(from, {tag}, [&](const PaymentInfo& payment) {
-      if (payment.user_data[0] != tag) return true;
-      own_positions_.insert(payment.position);
-      if (header_.is_of_rejects)
-        traits_[payment.position] =
-            list_traits(payment.postings[1].account, payment.user_data[1], payment.reference());
+    service::ReadTagged request{tag};
+    if (from != Position{}) request.cursor = from;
+    const auto read = search_.book.read_pages(request, [&](const service::TaggedPage& page) {
+      if (page.has_gap) history_ = Code::past_missing;
+      std::vector<PaymentId> ids;
+      for (const service::PaymentDetails& details : page.items) {
+        const PaymentInfo payment = service::restore_payment(details);
+        ids.push_back(payment.id);
+        own_positions_.insert(payment.position);
+        if (header_.is_of_rejects)
+          traits_[payment.position] =
+              list_traits(payment.postings[1].account, payment.user_data[1], payment.reference());
+      }
+      ids_.prefetch(ids);
       return true;
     });
-    if (!gap) history_ = gap.error();
-    if (gap && gap->last_lsn != 0) history_ = Code::past_missing;
+    if (!read) history_ = read;
   }
 
-  bool is_of_file(const service::KnownId& known) const {
+  bool is_of_file(const KnownId& known) const {
     const auto name = service::find_file_in_id(known.id);
     const auto form = forms_.find(known.content);
     return own_positions_.contains(known.position) ||
@@ -153,18 +161,19 @@ class OlderMatcher {
     if (!is_batch()) read_tagged_payments();
     if (!header_.is_of_rejects)
       names_.insert(is_batch() ? prefix_of_batch(input_.entry.name) : input_.entry.name);
-    service::WantedIds wanted{.message_ids = {names_.begin(), names_.end()}};
-    for (const auto& [content, form] : forms_) wanted.contents.push_back(content);
-    const auto scanned = ids_->scan(wanted, [&](const service::KnownId& known) {
+    const auto scanned =
+        ids_.scan(std::ranges::to<std::vector>(names_),
+                  std::ranges::to<std::vector<uint64_t>>(std::views::keys(forms_)));
+    if (!scanned) return scanned.error();
+    for (const KnownId& known : *scanned) {
       const bool may_be_twin =
           known.position.lsn() < search_.older.end_lsn && forms_.contains(known.content);
       if ((may_be_twin || is_of_file(known)) && !search_.recorded_ids.contains(key_of(known.id)))
         answers_.push_back(known);
-    });
-    if (!scanned) return scanned.error();
+    }
     // The retry of a batch row may have a hashed ID, so the refusal stands for it.
     std::unordered_set<std::string> retries;
-    for (service::KnownId& answer : answers_) {
+    for (KnownId& answer : answers_) {
       if (answer.is_executed || !is_batch()) continue;
       const auto retry = search_.book.lookup(book::make_retry_id(answer.id));
       if (retry.is_unknown()) return retry.error();
@@ -180,7 +189,7 @@ class OlderMatcher {
   }
 
   // Returns the first open row that has the answer's content, and is accepted.
-  std::optional<Form> find_form(const service::KnownId& answer, const auto& accepts) {
+  std::optional<Form> find_form(const KnownId& answer, const auto& accepts) {
     auto [at, end] = forms_.equal_range(answer.content);
     // Equal transfers would otherwise take quadratic time. is_of_file() needs one of the forms.
     while (at != end && std::next(at) != end && matched_.contains(at->second.row))
@@ -195,7 +204,7 @@ class OlderMatcher {
     return {};
   }
 
-  bool try_match(const service::KnownId& answer) {
+  bool try_match(const KnownId& answer) {
     std::string id = key_of(answer.id);
     if (is_batch() && id.ends_with(book::kRetrySuffix))
       id.resize(id.size() - book::kRetrySuffix.size());
@@ -218,20 +227,20 @@ class OlderMatcher {
   }
 
   // With the payee and amount of a row, it may be that transfer from another account.
-  bool is_of_other_sender(const service::KnownId& answer) const {
-    const auto found = is_batch() ? Code::payment_missing : search_.book.find_recent(answer.id);
-    if (!found || !found->payment.record_held) return false;
-    const Posting& credit = found->payment.postings[1];
+  bool is_of_other_sender(const KnownId& answer) const {
+    const auto found = is_batch() ? Code::payment_missing
+                                  : search_.book.inspect({.id = answer.id, .is_recent = true});
+    if (!found || !found->payment.has_record()) return false;
+    const Posting credit = service::restore_payment(found->payment).postings[1];
     if (!search_.is_new_message && credits_.contains({credit.account.index, credit.amount}))
       return false;
-    const auto payer =
-        AccountId::parse(search_.book.names().of(found->payment.postings[0].account).id);
+    const auto payer = AccountId::parse(found->payment.view.postings[0].account);
     return payer && !std::ranges::binary_search(input_.entry.senders, strip_account_form(*payer));
   }
 
-  Result<void> expect_none_left(std::span<const service::KnownId> left) {
-    const auto is_own = [this](const service::KnownId& answer) { return is_of_file(answer); };
-    for (const service::KnownId& answer : left) {
+  Result<void> expect_none_left(std::span<const KnownId> left) {
+    const auto is_own = [this](const KnownId& answer) { return is_of_file(answer); };
+    for (const KnownId& answer : left) {
       if (is_own(answer) && !is_of_other_sender(answer))
         return refuse_changed_file(input_.entry, answer.id.value.text(),
                                    std::ranges::count_if(left, is_own));
@@ -262,9 +271,9 @@ class OlderMatcher {
     return traits;
   }
 
-  Result<void> reject_changed(std::span<const service::KnownId> left) {
+  Result<void> reject_changed(std::span<const KnownId> left) {
     std::unordered_map<std::string, PaymentId> paid_as;
-    for (const service::KnownId& answer : left)
+    for (const KnownId& answer : left)
       for (const std::string& trait : traits_[answer.position]) paid_as.emplace(trait, answer.id);
     for (size_t i = 0; i < input_.orders.size(); ++i) {
       Step step = input_.orders[i].step();
@@ -284,7 +293,7 @@ class OlderMatcher {
   const OlderSearch& search_;
   RecordedFile& input_;
   const FileHeader& header_;
-  const std::unique_ptr<service::KnownIds> ids_;
+  KnownIds ids_;
 
   // These describe the rows.
   std::multimap<uint64_t, Form> forms_;  // by content hash
@@ -296,7 +305,7 @@ class OlderMatcher {
   // These describe the book.
   std::set<Position> own_positions_;
   std::map<Position, std::vector<std::string>> traits_;
-  std::vector<service::KnownId> answers_;  // the executed ones first
+  std::vector<KnownId> answers_;  // the executed ones first
   Result<void> history_;
 
   std::vector<Order> found_;

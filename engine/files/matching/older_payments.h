@@ -14,7 +14,7 @@ namespace casbook::files {
 
 struct OlderSearch {
   const Plan& plan;
-  service::LedgerService& book;
+  client::CommandBook& book;
   const OlderFiles& older;
   const std::unordered_set<std::string>& recorded_ids;  // in canonical form
   bool is_new_message = false;  // Release 0.2 paid no earlier version of it.

@@ -7,7 +7,7 @@
 
 namespace casbook::files {
 
-Result<void> reject_ids_of_other_payers(Plan& plan, service::LedgerService& book) {
+Result<void> reject_ids_of_other_payers(Plan& plan, client::CommandBook& book) {
   if (!book.is_sharded()) return {};
   std::vector<PaymentId> ids;
   std::vector<std::pair<uint64_t, uint32_t>> senders;  // the step and the slot of each ID

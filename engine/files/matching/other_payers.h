@@ -7,6 +7,6 @@
 namespace casbook::files {
 
 // Rejects each such step with payment_conflict.
-Result<void> reject_ids_of_other_payers(Plan& plan, service::LedgerService& book);
+Result<void> reject_ids_of_other_payers(Plan& plan, client::CommandBook& book);
 
 }  // namespace casbook::files

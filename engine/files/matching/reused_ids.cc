@@ -59,7 +59,7 @@ struct UsedId {
 
 class PaidRows {
  public:
-  PaidRows(Plan& plan, service::LedgerService& book, const std::set<uint64_t>& own_tags,
+  PaidRows(Plan& plan, client::CommandBook& book, const std::set<uint64_t>& own_tags,
            const std::string& name)
       : plan_(plan), header_(plan.form.header), book_(book), own_tags_(own_tags), name_(name) {}
 
@@ -309,7 +309,7 @@ class PaidRows {
 
   Plan& plan_;
   const FileHeader& header_;
-  service::LedgerService& book_;
+  client::CommandBook& book_;
   const std::set<uint64_t>& own_tags_;
   const std::string& name_;
   FileRecords records_{book_};
@@ -323,7 +323,7 @@ class PaidRows {
 
 }  // namespace
 
-Result<void> compare_paid_rows(Plan& plan, service::LedgerService& book,
+Result<void> compare_paid_rows(Plan& plan, client::CommandBook& book,
                                const std::set<uint64_t>& own_tags, const std::string& name) {
   return PaidRows(plan, book, own_tags, name).compare();
 }

@@ -23,7 +23,7 @@ Result<void> expect_check_digits(std::string_view account);
 
 class AccountNames {
  public:
-  AccountNames(const Plan& plan, const PlanOptions& options, service::LedgerService& book)
+  AccountNames(const Plan& plan, const PlanOptions& options, client::CommandBook& book)
       : plan_(plan), options_(options), book_(book) {}
 
   // Replaces the accounts in the row's fields by their ids in the book. bad_argument, which refuses
@@ -40,7 +40,7 @@ class AccountNames {
 
   const Plan& plan_;
   const PlanOptions& options_;
-  service::LedgerService& book_;
+  client::CommandBook& book_;
 };
 
 }  // namespace casbook::files

@@ -18,7 +18,7 @@ namespace {
 
 class Planner {
  public:
-  Planner(Plan& plan, const PlanOptions& options, service::LedgerService& book)
+  Planner(Plan& plan, const PlanOptions& options, client::CommandBook& book)
       : plan_(plan),
         header_(plan.form.header),
         options_(options),
@@ -188,7 +188,7 @@ class Planner {
   Plan& plan_;
   const FileHeader& header_;
   const PlanOptions& options_;
-  service::LedgerService& book_;
+  client::CommandBook& book_;
   RowJudge judge_;
   AccountNames account_names_;
   ChangedIds changed_ids_;
@@ -222,7 +222,7 @@ Result<void> read_spooled_steps(const Spool& spool, const std::function<Result<v
 
 }  // namespace
 
-uint64_t count_account_room(const service::LedgerService& book, bool may_book_grow) {
+uint64_t count_account_room(const client::CommandBook& book, bool may_book_grow) {
   if (!book.local()) return kAccountsMax;
   const BookStatus status = book.local()->status();
   return (may_book_grow ? kAccountsMax : status.accounts_max) - status.accounts;
@@ -241,7 +241,7 @@ std::optional<uint32_t> find_ledger(std::span<const LedgerInfo> ledgers, std::st
   return static_cast<uint32_t>(found - ledgers.begin());
 }
 
-Result<Plan> make_plan(const std::string& path, const PlanOptions& options, service::LedgerService& book) {
+Result<Plan> make_plan(const std::string& path, const PlanOptions& options, client::CommandBook& book) {
   Plan plan;
   if (options.only_checks) plan.doubts.shown_max = UINT64_MAX;
   plan.ledgers = book.ledgers();

@@ -8,7 +8,7 @@
 #include "files/formats/spool.h"
 #include "files/plan/apply_step.h"
 #include "files/plan/doubts.h"
-#include "service/ledger_service.h"
+#include "client/direct/command_book.h"
 
 namespace casbook::files {
 
@@ -59,7 +59,7 @@ struct Plan {
 // Returns the ledger's place. The letter case matters only if two ledgers differ in nothing else.
 std::optional<uint32_t> find_ledger(std::span<const LedgerInfo> ledgers, std::string_view name);
 // A gateway does not tell the size of its book, so there only the opening finds it full.
-uint64_t count_account_room(const service::LedgerService& book, bool may_book_grow);
+uint64_t count_account_room(const client::CommandBook& book, bool may_book_grow);
 
 struct PlanOptions {
   FileOptions file;
@@ -70,7 +70,7 @@ struct PlanOptions {
 
 // Only a row that is not due makes its step a reject. Errors: those of read_payment_file(); book_full;
 // bad_argument for the first row or step that cannot be read.
-Result<Plan> make_plan(const std::string& path, const PlanOptions& options, service::LedgerService& book);
+Result<Plan> make_plan(const std::string& path, const PlanOptions& options, client::CommandBook& book);
 
 // Calls `visit` for each step in file order, until it fails. Errors: also io_error.
 Result<void> read_steps(const Plan& plan, const std::function<Result<void>(Step&)>& visit);

@@ -8,7 +8,7 @@
 
 namespace casbook::files {
 
-RowJudge::RowJudge(Plan& plan, const FileOptions& options, service::LedgerService& book)
+RowJudge::RowJudge(Plan& plan, const FileOptions& options, client::CommandBook& book)
     : plan_(plan),
       header_(plan.form.header),
       options_(options),

@@ -11,7 +11,7 @@ namespace casbook::files {
 class RowJudge {
  public:
   // Counts rows and totals in the plan. Precondition: the plan has its header.
-  RowJudge(Plan& plan, const FileOptions& options, service::LedgerService& book);
+  RowJudge(Plan& plan, const FileOptions& options, client::CommandBook& book);
 
   // Fills in the row's ledger, amount, time and batch ID, and rejects it if it is not due. `order`
   // points into the row. Errors: bad_argument if the row cannot be read; any from the book.
@@ -28,7 +28,7 @@ class RowJudge {
   Plan& plan_;
   const FileHeader& header_;
   const FileOptions& options_;
-  service::LedgerService& book_;
+  client::CommandBook& book_;
   const DueRows due_rows_;
   const bool ignores_dates_;
   std::optional<BatchIds> batch_ids_;

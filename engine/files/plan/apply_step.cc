@@ -9,7 +9,9 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "service/requests/flat.h"
 #include "service/requests/resolver.h"
+#include "service/requests/table.h"
 #include "support/amount_text.h"
 
 namespace casbook::files {
@@ -48,12 +50,14 @@ bool is_balanced(service::NamedRequest request, std::span<const LedgerInfo> ledg
 }
 
 bool is_part_of(const service::NamedRequest& order, const service::NamedRequest& request) {
-  return order.id() == request.id() && order.terms.kind == request.terms.kind &&
-         order.terms.related == request.terms.related &&
-         std::ranges::all_of(service::request_fields().subspan(1),
-                             [&](const service::RequestField& field) {
-                               return !field.write || field.write(order) == field.write(request);
-                             });
+  const auto encode_head = [](const service::NamedRequest& of) {
+    client::Transfer head = service::make_transfer(of);
+    head.id = head.related = head.ledger = {};
+    head.postings.clear();
+    return service::flat::encode(head);
+  };
+  return order.id() == request.id() && order.terms.related == request.terms.related &&
+         encode_head(order) == encode_head(request);
 }
 
 std::string describe_refused_posting(const Error& error, const service::NamedPosting& posting) {

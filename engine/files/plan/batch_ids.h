@@ -11,7 +11,6 @@
 #pragma once
 
 #include "files/plan/apply_plan.h"
-#include "service/history/known_ids.h"
 
 namespace casbook::files {
 

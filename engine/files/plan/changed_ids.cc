@@ -147,7 +147,7 @@ class ChangedIds::IdColumn {
 };
 
 // Many account numbers are filled with zeros at their end.
-ChangedIds::ChangedIds(service::LedgerService& book)
+ChangedIds::ChangedIds(client::CommandBook& book)
     : book_(book),
       payments_(std::make_unique<IdColumn>(3)),
       accounts_(std::make_unique<IdColumn>(1)) {}

@@ -2,8 +2,8 @@
 // under such an ID would be made again when the file arrives with the correct IDs.
 #pragma once
 
+#include "client/direct/command_book.h"
 #include "files/formats/order.h"
-#include "service/ledger_service.h"
 
 namespace casbook::files {
 
@@ -17,7 +17,7 @@ namespace casbook::files {
 // Only rows that would be sent are checked. An account that exists in `book` is accepted.
 class ChangedIds {
  public:
-  explicit ChangedIds(service::LedgerService& book);
+  explicit ChangedIds(client::CommandBook& book);
   ~ChangedIds();
   void add(uint64_t line, const service::NamedRequest& order);
   void add_account(uint64_t line, const char* column, const AccountId& id);
@@ -26,7 +26,7 @@ class ChangedIds {
  private:
   class IdColumn;
 
-  service::LedgerService& book_;
+  client::CommandBook& book_;
   const std::unique_ptr<IdColumn> payments_, accounts_;
 };
 

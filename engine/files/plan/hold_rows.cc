@@ -9,7 +9,7 @@ namespace {
 
 class HoldRowCheck {
  public:
-  HoldRowCheck(const Plan& plan, service::LedgerService& book) : plan_(plan), book_(book) {}
+  HoldRowCheck(const Plan& plan, client::CommandBook& book) : plan_(plan), book_(book) {}
 
   const Result<void>& failure() const { return failure_; }
 
@@ -48,16 +48,14 @@ class HoldRowCheck {
   }
 
   std::optional<Owner> find_owner(const PaymentId& hold) {
-    const api::Lookup known(book_.hold(hold));
+    const api::Lookup known(book_.find_hold(hold));
     // The book judges the row of a hold that is another group's or another user's.
     if (known.is_unknown() && known.error().code != Code::slot_moved &&
         known.error().code != Code::no_permission)
       failure_ = known.error();
-    if (known.is_found()) {
-      const service::Names::Known account = book_.names().of(known->account);
-      return Owner{hash_id_text(account.id),
-                   plan_.find_ledger(account.ledger).value_or(UINT32_MAX)};
-    }
+    if (known.is_found())
+      return Owner{hash_id_text(known->view.account),
+                   plan_.find_ledger(known->view.ledger).value_or(UINT32_MAX)};
     const auto placed = placed_.find(hold.value.canonical().text());
     if (!placed) failure_ = placed.error();
     if (!placed || !*placed) return std::nullopt;
@@ -65,14 +63,14 @@ class HoldRowCheck {
   }
 
   const Plan& plan_;
-  service::LedgerService& book_;
+  client::CommandBook& book_;
   SpoolMap placed_;
   Result<void> failure_;
 };
 
 }  // namespace
 
-Result<void> check_hold_rows(Plan& plan, service::LedgerService& book) {
+Result<void> check_hold_rows(Plan& plan, client::CommandBook& book) {
   if (!plan.form.header.has(&OrderText::payment_kind)) return {};
   HoldRowCheck check(plan, book);
   if (auto done = rewrite_steps(plan, [&](Step& step) { check.judge(step); }); !done) return done;

@@ -8,6 +8,6 @@ namespace casbook::files {
 
 // Rejects each step with such a row that contradicts its hold, in the book or earlier in the file.
 // Errors: io_error, and those of reaching the book.
-Result<void> check_hold_rows(Plan& plan, service::LedgerService& book);
+Result<void> check_hold_rows(Plan& plan, client::CommandBook& book);
 
 }  // namespace casbook::files

@@ -9,8 +9,7 @@ IdUse use_of_answer(const service::StoredAnswer& answer) {
   return is_refused ? IdUse::refused : IdUse::taken;
 }
 
-Result<std::vector<IdUse>> find_id_uses(service::LedgerService& book,
-                                        std::span<const PaymentId> ids) {
+Result<std::vector<IdUse>> find_id_uses(client::CommandBook& book, std::span<const PaymentId> ids) {
   std::vector<IdUse> uses;
   uses.reserve(ids.size());
   const auto answers = book.find_answers(ids);

@@ -1,7 +1,7 @@
 // What the book has stored under payment IDs, read for many IDs at once.
 #pragma once
 
-#include "service/ledger_service.h"
+#include "client/direct/command_book.h"
 
 namespace casbook::files {
 
@@ -21,7 +21,6 @@ constexpr Code kRecordedRefusals[] = {Code::account_closed,         Code::accoun
 
 IdUse use_of_answer(const service::StoredAnswer& answer);
 // Returns the uses in the order of the IDs.
-Result<std::vector<IdUse>> find_id_uses(service::LedgerService& book,
-                                        std::span<const PaymentId> ids);
+Result<std::vector<IdUse>> find_id_uses(client::CommandBook& book, std::span<const PaymentId> ids);
 
 }  // namespace casbook::files

@@ -20,7 +20,7 @@ PaymentId id_of_row(const FileHeader& header, const PlannedRow& row) {
 
 class RetryFinder {
  public:
-  RetryFinder(const Plan& plan, service::LedgerService& book, bool retries_refused)
+  RetryFinder(const Plan& plan, client::CommandBook& book, bool retries_refused)
       : plan_(plan), header_(plan.form.header), book_(book), retries_refused_(retries_refused) {}
 
   // Precondition: it gets all steps in order.
@@ -80,7 +80,7 @@ class RetryFinder {
 
   const Plan& plan_;
   const FileHeader& header_;
-  service::LedgerService& book_;
+  client::CommandBook& book_;
   const bool retries_refused_;
   uint64_t steps_ = 0, spent_rows_ = 0;
   std::vector<std::pair<uint64_t, size_t>> waiting_;  // place and rows of each undecided step
@@ -90,7 +90,7 @@ class RetryFinder {
 
 // Returns whether an exported retry must be sent under its own ID. That is so if this ID has paid
 // the order, or if the retry ID is spent.
-Result<bool> needs_own_id(service::LedgerService& book, const PaymentId& own) {
+Result<bool> needs_own_id(client::CommandBook& book, const PaymentId& own) {
   const auto uses = find_id_uses(book, std::array{own, book::make_retry_id(own)});
   if (!uses) return uses.error();
   if (uses->back() != IdUse::unused) return uses->back() == IdUse::refused;
@@ -105,7 +105,7 @@ std::optional<PaymentId> find_exported_own_id(const FileHeader& header, const Pl
   return own ? std::optional(*own) : std::nullopt;
 }
 
-Result<void> restore_own_ids(Plan& plan, service::LedgerService& book) {
+Result<void> restore_own_ids(Plan& plan, client::CommandBook& book) {
   const FileHeader& header = plan.form.header;
   if (!header.is_export) return {};
   std::unordered_map<std::string, std::string> own_ids;  // by their retry IDs
@@ -132,7 +132,7 @@ Result<void> restore_own_ids(Plan& plan, service::LedgerService& book) {
   });
 }
 
-Result<std::vector<uint64_t>> assign_retry_ids(Plan& plan, service::LedgerService& book,
+Result<std::vector<uint64_t>> assign_retry_ids(Plan& plan, client::CommandBook& book,
                                                bool retries_refused) {
   RetryFinder finder(plan, book, retries_refused);
   auto found = read_steps(plan, [&](const Step& step) { return finder.add(step); });

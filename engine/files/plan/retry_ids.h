@@ -13,8 +13,8 @@
 // fail: see dry_run.h.
 #pragma once
 
+#include "client/direct/command_book.h"
 #include "files/plan/apply_plan.h"
-#include "service/ledger_service.h"
 
 namespace casbook::files {
 
@@ -23,12 +23,12 @@ std::optional<PaymentId> find_exported_own_id(const FileHeader& header, const Pl
 
 // Gives an exported retry its own ID again if that has paid, or if the book has refused the
 // retry ID. It does the same in the rows that refer to it.
-Result<void> restore_own_ids(Plan& plan, service::LedgerService& book);
+Result<void> restore_own_ids(Plan& plan, client::CommandBook& book);
 
 // Gives their retry IDs to the steps that a retry has paid. With `retries_refused`, the refused
 // steps get theirs too, and the result has their places among the plan's steps in ascending order.
 // Holds, captures and refunds are never retried, because other rows refer to their IDs.
-Result<std::vector<uint64_t>> assign_retry_ids(Plan& plan, service::LedgerService& book,
+Result<std::vector<uint64_t>> assign_retry_ids(Plan& plan, client::CommandBook& book,
                                                bool retries_refused);
 
 }  // namespace casbook::files

@@ -27,7 +27,7 @@ class Subtotals {
 // account that the book has is never a label.
 class TotalsRows {
  public:
-  TotalsRows(Plan& plan, const PlanOptions& options, service::LedgerService& book)
+  TotalsRows(Plan& plan, const PlanOptions& options, client::CommandBook& book)
       : plan_(plan), options_(options), book_(book), subtotals_(plan.ledgers.size()) {}
 
   // Returns true for such a row, and bad_argument if it has a label and a wrong sum.
@@ -40,7 +40,7 @@ class TotalsRows {
 
   Plan& plan_;
   const PlanOptions& options_;
-  service::LedgerService& book_;
+  client::CommandBook& book_;
   std::vector<Subtotals> subtotals_;  // of each ledger
   bool has_warned_ = false;
 };

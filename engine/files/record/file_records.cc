@@ -40,7 +40,7 @@ bool belongs_to(uint64_t tag, const FileEntry& entry) {
 
 }  // namespace
 
-bool is_sharded(const service::LedgerService& book) {
+bool is_sharded(const client::CommandBook& book) {
   return book.local() &&
          book::SlotTable(BookAccess::core_of(*book.local())->store).head().is_member();
 }
@@ -367,7 +367,7 @@ Result<OlderFiles> FileRecords::find_older_files(bool must_scan) {
     older.is_stored = read.is_sound;
   }
   if (older.is_stored && !must_scan) return older;
-  const auto tags = book_.open_known_ids()->list_files();
+  const auto tags = book_.peek(service::ListFileTags{});
   return tags ? Result(OlderFiles{*tags, UINT64_MAX, older.is_stored}) : tags.error();
 }
 

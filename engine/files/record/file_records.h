@@ -18,7 +18,7 @@ inline bool is_without_records(const Error& error) {
 
 // Returns whether the book is a group of a sharded deployment. Payment IDs then move away from the
 // record, which is continued only for messages and batches, and only if it was begun before.
-bool is_sharded(const service::LedgerService& book);
+bool is_sharded(const client::CommandBook& book);
 
 uint64_t tag_of_table(std::string_view name);
 
@@ -47,7 +47,7 @@ class FileRecords {
       book::kCatalogSeries;  // in place of a tag: the entries of all files
 
   // `stored` are blobs that need not be written again.
-  explicit FileRecords(service::LedgerService& book, std::span<const Blob> stored = {})
+  explicit FileRecords(client::CommandBook& book, std::span<const Blob> stored = {})
       : book_(book), stored_(stored) {}
 
   // Returns how many blocks the tag had before the LSN. It takes a logarithmic number of reads.
@@ -101,7 +101,7 @@ class FileRecords {
                            const std::function<bool(std::string_view)>& visit);
   Result<uint64_t> write_link(uint64_t tag, std::optional<uint64_t> index, const EntryLink& link);
 
-  service::LedgerService& book_;
+  client::CommandBook& book_;
   const std::span<const Blob> stored_;
 };
 

@@ -12,7 +12,7 @@ using book::Withdrawal;
 // Each call may fail as the service's calls for blocks do.
 class Withdrawals {
  public:
-  explicit Withdrawals(service::LedgerService& book) : book_(book) {}
+  explicit Withdrawals(client::CommandBook& book) : book_(book) {}
 
   Result<Withdrawal> find(uint64_t key);
   // Precondition: `by` has a version.
@@ -24,7 +24,7 @@ class Withdrawals {
   Result<void> read_new_blocks(uint64_t series);
   Result<void> append(std::span<const uint64_t> keys, Withdrawal by);
 
-  service::LedgerService& book_;
+  client::CommandBook& book_;
   std::unordered_map<uint64_t, uint64_t> block_counts_;  // for each series that has been read
   std::unordered_map<uint64_t, Withdrawal> latest_;
 };

@@ -85,7 +85,7 @@ Result<void> expect_reportable(const Plan& plan) {
       "nothing");
 }
 
-void look_up_denied(RecordedFile& message, service::LedgerService& book) {
+void look_up_denied(RecordedFile& message, client::CommandBook& book) {
   std::vector<OrderState*> denied;
   std::vector<PaymentId> ids;
   for (Order& order : message.orders) {

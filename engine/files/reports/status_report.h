@@ -11,7 +11,7 @@ Result<void> expect_reportable(const Plan& plan);
 
 // A gateway checks the permission before the ID, so another user may have paid the transfers that
 // it has denied. They become rejected only if this call finds their IDs unused.
-void look_up_denied(RecordedFile& message, service::LedgerService& book);
+void look_up_denied(RecordedFile& message, client::CommandBook& book);
 
 // Returns the ID under which the order is paid, or will be sent.
 std::string find_payment_id(const FileHeader& header, const PlannedRow& row,

@@ -61,8 +61,7 @@ void add_step(FileEntry& entry, const Step& step) {
 
 // Returns the message of another debtor account that `input` may be a correction of, or null. That
 // is so if they have a transfer in common, and none of the other's can be paid without a new run.
-Result<const FileEntry*> find_same_transfers(service::LedgerService& book,
-                                             const RecordedFile& input,
+Result<const FileEntry*> find_same_transfers(client::CommandBook& book, const RecordedFile& input,
                                              const std::map<uint64_t, const FileEntry*>& others) {
   constexpr uint64_t kComparedMax = 16;
   const auto identify = [](const RecordedFile& file, const Order& order) {
@@ -141,7 +140,7 @@ Result<void> FileRun::split() {
   });
 }
 
-Result<void> FileRun::find_version(service::LedgerService& book, Part& part, bool is_new_message) {
+Result<void> FileRun::find_version(client::CommandBook& book, Part& part, bool is_new_message) {
   FileEntry& entry = part.input.entry;
   FileRecords records(book);
   const auto count = records.count_entries(entry.tag);
@@ -196,8 +195,7 @@ Result<void> FileRun::find_version(service::LedgerService& book, Part& part, boo
   return {};
 }
 
-Result<void> FileRun::match(service::LedgerService& book,
-                            const std::optional<MatchOptions>& options) {
+Result<void> FileRun::match(client::CommandBook& book, const std::optional<MatchOptions>& options) {
   FileRecords records(book);
   const auto count = records.count_entries(FileRecords::kCatalog);
   const auto last =
@@ -250,7 +248,7 @@ Result<void> FileRun::match(service::LedgerService& book,
 
 // The states of a table with the same sequence are those of this one's steps. Each ID is still
 // looked up, because a restore may have carried the record over without a payment.
-Result<void> FileRun::find_replays(service::LedgerService& book) {
+Result<void> FileRun::find_replays(client::CommandBook& book) {
   if (parts_[0].previous.sequence != parts_[0].input.entry.sequence) return {};
   std::vector<bool>& is_replay = plan_.is_replay;
   auto done = FileRecords(book).visit_states(parts_[0].previous, [&](const OrderState& state) {
@@ -284,7 +282,7 @@ Result<void> FileRun::find_replays(service::LedgerService& book) {
   return done.error().code == Code::damaged ? Result<void>() : done;
 }
 
-Result<void> FileRun::check_table(service::LedgerService& book) {
+Result<void> FileRun::check_table(client::CommandBook& book) {
   if (!is_table_ || !has_records_) return {};
   if (is_recorded_ && plan_.may_have_lost_ids)
     if (auto checked = reject_paid_rows(book); !checked) return checked;
@@ -298,7 +296,7 @@ Result<void> FileRun::check_table(service::LedgerService& book) {
   return {};
 }
 
-Result<void> FileRun::compare_orders(service::LedgerService& book,
+Result<void> FileRun::compare_orders(client::CommandBook& book,
                                      std::span<const std::string> repeated) {
   const auto is_unchanged = [](const Part& part) {
     return part.input.entry.sequence == part.previous.sequence;
@@ -330,7 +328,7 @@ Result<void> FileRun::compare_orders(service::LedgerService& book,
 
 // Takes the place of lost IDs, for the rows that the last table of this name has paid. A rejects
 // file is also compared with the table that it is named after.
-Result<void> FileRun::reject_paid_rows(service::LedgerService& book) {
+Result<void> FileRun::reject_paid_rows(client::CommandBook& book) {
   constexpr std::string_view kRejectsSuffix = ".rejects.csv";
   FileRecords records(book);
   std::vector<FileEntry> tables{parts_[0].previous};
@@ -382,7 +380,7 @@ StepSink FileRun::note_answers() {
   };
 }
 
-Result<void> FileRun::append(service::LedgerService& book, bool is_end) {
+Result<void> FileRun::append(client::CommandBook& book, bool is_end) {
   CASBOOK_ASSERT(is_recorded_);
   for (Part& part : parts_) {
     FileRecords records(book, part.previous.steps);
@@ -405,7 +403,7 @@ Result<void> FileRun::append(service::LedgerService& book, bool is_end) {
   return {};
 }
 
-Result<void> FileRun::begin(const Result<std::shared_ptr<service::LedgerService>>& book) {
+Result<void> FileRun::begin(const Result<std::shared_ptr<client::CommandBook>>& book) {
   if (is_unchecked_) {
     auto marked = book ? Result<void>() : book.error();
     for (const Part& part : parts_)
@@ -431,7 +429,7 @@ Result<void> FileRun::begin(const Result<std::shared_ptr<service::LedgerService>
   return has_no_record && withdrawn_keys_.empty() ? Result<void>() : done;
 }
 
-Result<void> FileRun::end(service::LedgerService& book) {
+Result<void> FileRun::end(client::CommandBook& book) {
   const auto reinstated = Withdrawals(book).reinstate(unpaid_keys_);
   return reinstated ? append(book, true) : reinstated;
 }

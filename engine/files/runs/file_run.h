@@ -18,18 +18,18 @@ class FileRun {
   FileRun(Plan& plan, std::string name) : plan_(plan), name_(std::move(name)) {}
 
   // Gives each step the ID of its order. Without options, it neither compares nor records the file.
-  Result<void> match(service::LedgerService& book, const std::optional<MatchOptions>& options);
+  Result<void> match(client::CommandBook& book, const std::optional<MatchOptions>& options);
   // Rejects the rows of a table that the record has as withdrawn, or as paid under a lost ID.
-  Result<void> check_table(service::LedgerService& book);
+  Result<void> check_table(client::CommandBook& book);
   // Doubts the rows that may be skipped or paid twice. `repeated` has the values of --repeats.
   // Precondition: the steps have their retry IDs.
-  Result<void> compare_orders(service::LedgerService& book, std::span<const std::string> repeated);
+  Result<void> compare_orders(client::CommandBook& book, std::span<const std::string> repeated);
   // Records the orders before any of them is sent.
-  Result<void> begin(const Result<std::shared_ptr<service::LedgerService>>& book);
+  Result<void> begin(const Result<std::shared_ptr<client::CommandBook>>& book);
   // Returns the sink for what became of the steps.
   StepSink note_answers();
   // Precondition: is_recorded(), and no crash can undo those answers.
-  Result<void> end(service::LedgerService& book);
+  Result<void> end(client::CommandBook& book);
 
   // Returns whether begin() has anything to write.
   bool needs_begin() const { return is_recorded_ || is_unchecked_; }
@@ -46,11 +46,11 @@ class FileRun {
   };
 
   Result<void> split();
-  Result<void> find_version(service::LedgerService& book, Part& part, bool is_new_message);
-  Result<void> find_replays(service::LedgerService& book);
-  Result<void> reject_paid_rows(service::LedgerService& book);
+  Result<void> find_version(client::CommandBook& book, Part& part, bool is_new_message);
+  Result<void> find_replays(client::CommandBook& book);
+  Result<void> reject_paid_rows(client::CommandBook& book);
   void note_step(uint64_t place, const Step& step, const Error* why);
-  Result<void> append(service::LedgerService& book, bool is_end);
+  Result<void> append(client::CommandBook& book, bool is_end);
 
   Plan& plan_;
   const std::string name_;

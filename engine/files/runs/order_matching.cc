@@ -5,6 +5,7 @@
 #include "base/quote.h"
 #include "book/ids/retry_id.h"
 #include "files/formats/pain.h"
+#include "files/matching/known_ids.h"
 #include "files/matching/lost_ids.h"
 #include "files/matching/older_payments.h"
 #include "files/runs/table_corrections.h"
@@ -55,7 +56,7 @@ PlannedRow move_columns(PlannedRow row, const FileHeader& from, const FileHeader
 
 class OrderMatcher {
  public:
-  OrderMatcher(Plan& plan, service::LedgerService& book, const MatchOptions& options,
+  OrderMatcher(Plan& plan, client::CommandBook& book, const MatchOptions& options,
                OrderMatch& match)
       : plan_(plan),
         book_(book),
@@ -65,7 +66,7 @@ class OrderMatcher {
         places_(match.places),
         is_replay_(match.is_replay),
         header_(input_.entry.header),
-        ids_(book.open_known_ids()) {}
+        ids_(book) {}
 
   Result<void> run(const OlderFiles& older, bool may_be_unrecorded) {
     for (const Order& order : file_.orders) add_keys(order);
@@ -97,7 +98,7 @@ class OrderMatcher {
   // Returns 0 for an unused ID, and after a failure, which run() then returns.
   uint64_t find_lsn(std::string_view id) {
     const auto parsed = PaymentId::parse(id);
-    const auto position = parsed && lookups_ ? ids_->find_position(*parsed) : Position{};
+    const auto position = parsed && lookups_ ? ids_.find_position(*parsed) : Position{};
     if (!position) lookups_ = position.error();
     if (position) last_found_ = *position;
     return position ? position->lsn() : 0;
@@ -177,7 +178,7 @@ class OrderMatcher {
     };
     for (const auto& sign : signs) add(sign.first);
     for (const OrderKeys& keys : keys_) add(keys.id);
-    ids_->prefetch(ids);
+    ids_.prefetch(ids);
   }
 
   // Among equal orders, the paid ones are matched first. An order whose ID belongs to another
@@ -385,14 +386,14 @@ class OrderMatcher {
   }
 
   Plan& plan_;
-  service::LedgerService& book_;
+  client::CommandBook& book_;
   const MatchOptions& options_;
   RecordedFile& input_;
   RecordedFile& file_;
   std::vector<size_t>& places_;
   std::vector<bool>& is_replay_;
   const FileHeader& header_;
-  const std::unique_ptr<service::KnownIds> ids_;
+  KnownIds ids_;
   Result<void> lookups_;
   Position last_found_;
   Step scratch_;  // After bind(), it has the recorded step.
@@ -407,7 +408,7 @@ class OrderMatcher {
 
 }  // namespace
 
-Result<void> match_orders(Plan& plan, service::LedgerService& book, const OlderFiles& older,
+Result<void> match_orders(Plan& plan, client::CommandBook& book, const OlderFiles& older,
                           const MatchOptions& options, OrderMatch& match) {
   CASBOOK_ASSERT(match.input.entry.kind != FileKind::table);
   if (match.file.entry.version == 0)

@@ -27,7 +27,7 @@ struct OrderMatch {
 };
 
 // Errors: bad_argument if rule 2 refuses the file; any from find_older_orders().
-Result<void> match_orders(Plan& plan, service::LedgerService& book, const OlderFiles& older,
+Result<void> match_orders(Plan& plan, client::CommandBook& book, const OlderFiles& older,
                           const MatchOptions& options, OrderMatch& match);
 
 }  // namespace casbook::files

@@ -26,7 +26,7 @@ bool try_reopen(const Plan& plan, Step& step) {
 }
 
 // An order that never reached the book may since have been corrected and paid under its ID.
-Result<void> supersede_if_used(service::LedgerService& book, const FileEntry& entry, Order& order) {
+Result<void> supersede_if_used(client::CommandBook& book, const FileEntry& entry, Order& order) {
   const auto id = PaymentId::parse(order.step().rows[0].own_id(entry.header));
   if (!id || order.state.reason == Code::payment_conflict) return {};
   const auto uses = find_id_uses(book, std::array{*id, book::make_retry_id(*id)});
@@ -52,7 +52,7 @@ void note_answer(OrderState& state, const Step& step, const Error* why) {
   state.detail = why->detail;
 }
 
-Result<RecordedFile> read_current_file(service::LedgerService& book, const FileEntry& entry) {
+Result<RecordedFile> read_current_file(client::CommandBook& book, const FileEntry& entry) {
   auto file = FileRecords(book).read_file(entry);
   if (!file) return file;
   Plan plan;

@@ -12,7 +12,7 @@ namespace casbook::files {
 void note_answer(OrderState& state, const Step& step, const Error* why);
 
 // Reads the file, and looks up the orders that the record has as open or contested.
-Result<RecordedFile> read_current_file(service::LedgerService& book, const FileEntry& entry);
+Result<RecordedFile> read_current_file(client::CommandBook& book, const FileEntry& entry);
 
 // Marks the rejected orders as reported, and returns whether any of them lacked the mark.
 bool mark_rejections(RecordedFile& file);

@@ -50,8 +50,7 @@ struct WithdrawnRows {
 // Compares the rows of the earlier table, one at a time, with the sorted keys of the later one.
 class TableComparison {
  public:
-  TableComparison(service::LedgerService& book, const FileHeader& header,
-                  std::vector<uint64_t> later)
+  TableComparison(client::CommandBook& book, const FileHeader& header, std::vector<uint64_t> later)
       : book_(book), header_(header), later_(std::move(later)) {}
 
   // Returns false once further rows cannot change the result.
@@ -106,7 +105,7 @@ class TableComparison {
     unanswered_rows_.clear();
   }
 
-  service::LedgerService& book_;
+  client::CommandBook& book_;
   const FileHeader& header_;
   const std::vector<uint64_t> later_;
   std::vector<PlannedRow> unanswered_rows_;
@@ -152,7 +151,7 @@ RowKeys::RowKeys(const FileHeader& header, const PlannedRow& row)
   }
 }
 
-Result<std::vector<uint64_t>> find_withdrawn_keys(Plan& plan, service::LedgerService& book,
+Result<std::vector<uint64_t>> find_withdrawn_keys(Plan& plan, client::CommandBook& book,
                                                   const FileEntry& table) {
   CASBOOK_ASSERT(table.kind == FileKind::table && !table.header.is_of_rejects);
   FileRecords records(book);
@@ -181,7 +180,7 @@ Result<std::vector<uint64_t>> find_withdrawn_keys(Plan& plan, service::LedgerSer
   return std::move(rows->keys);
 }
 
-Result<void> reject_withdrawn_rows(Plan& plan, service::LedgerService& book) {
+Result<void> reject_withdrawn_rows(Plan& plan, client::CommandBook& book) {
   const FileHeader& header = plan.form.header;
   CASBOOK_ASSERT(header.is_of_rejects);
   Withdrawals withdrawals(book);
@@ -210,7 +209,7 @@ Result<void> reject_withdrawn_rows(Plan& plan, service::LedgerService& book) {
   return judged ? rewritten : judged;
 }
 
-Result<void> supersede_withdrawn_orders(RecordedFile& table, service::LedgerService& book) {
+Result<void> supersede_withdrawn_orders(RecordedFile& table, client::CommandBook& book) {
   const FileEntry& entry = table.entry;
   CASBOOK_ASSERT(entry.kind == FileKind::table);
   Withdrawals withdrawals(book);

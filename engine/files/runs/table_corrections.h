@@ -22,13 +22,13 @@ struct RowKeys {
 };
 
 // Returns the keys that the plan withdraws, and warns of them. `table` is the plan's entry.
-Result<std::vector<uint64_t>> find_withdrawn_keys(Plan& plan, service::LedgerService& book,
+Result<std::vector<uint64_t>> find_withdrawn_keys(Plan& plan, client::CommandBook& book,
                                                   const FileEntry& table);
 
 // Rejects each unpaid step that has a withdrawn row. Precondition: the input is a rejects file.
-Result<void> reject_withdrawn_rows(Plan& plan, service::LedgerService& book);
+Result<void> reject_withdrawn_rows(Plan& plan, client::CommandBook& book);
 
 // Marks the open orders that have been withdrawn since this table was applied.
-Result<void> supersede_withdrawn_orders(RecordedFile& table, service::LedgerService& book);
+Result<void> supersede_withdrawn_orders(RecordedFile& table, client::CommandBook& book);
 
 }  // namespace casbook::files

@@ -11,7 +11,7 @@ bool is_left_to_rows(const Error& error) {
 }
 
 // Returns the result for each of the accounts. It sends one list for each ledger.
-std::vector<Result<void>> open_by_ledger(service::LedgerService& book, std::span<const PlannedAccount> accounts,
+std::vector<Result<void>> open_by_ledger(client::CommandBook& book, std::span<const PlannedAccount> accounts,
                                          std::span<const AccountOptions> options) {
   std::vector<std::vector<AccountId>> ids(options.size());
   for (const PlannedAccount& account : accounts) ids[account.ledger].push_back(account.id);
@@ -39,7 +39,7 @@ Result<std::vector<AccountOptions>> options_by_ledger(const Plan& plan, const se
 }
 
 // The wait for the file's payments also covers the openings.
-Result<std::vector<PlannedAccount>> open_missing_accounts(service::LedgerService& book,
+Result<std::vector<PlannedAccount>> open_missing_accounts(client::CommandBook& book,
                                                           const Plan& plan,
                                                           const service::LimitsText& limits) {
   auto options = options_by_ledger(plan, limits);

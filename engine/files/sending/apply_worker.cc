@@ -24,7 +24,7 @@ struct PreparedStep {
 
 class Worker {
  public:
-  Worker(const ApplySetting& setting, service::LedgerService& book)
+  Worker(const ApplySetting& setting, client::CommandBook& book)
       : setting_(setting), plan_(setting.plan), book_(book) {}
 
   // Progress: each round confirms a row, or uses up patience. A gateway's client has already waited
@@ -35,7 +35,7 @@ class Worker {
       prepared_.resize(rules_.steps_max);
       auto done = send_rest();
       if (auto confirmed = confirm(); done) done = std::move(confirmed);
-      if (done || !service::is_change_of_leader(done.error().code) || !book_.local()) return done;
+      if (done || !client::is_change_of_leader(done.error().code) || !book_.local()) return done;
       if (steady_clock::now() >= deadline() || !service::await_leading(*book_.local(), deadline()))
         return done;
     }
@@ -126,8 +126,8 @@ class Worker {
     // A gateway's user may lack the permission for some rows only. A refused login is another
     // matter.
     if (code == Code::no_permission) return !book_.local() && book_.check_answered();
-    return is_about_row(answer.error()) && !service::is_change_of_leader(code) &&
-           !service::has_lost_lease(code);
+    return is_about_row(answer.error()) && !client::is_change_of_leader(code) &&
+           !client::has_lost_lease(code);
   }
 
   // Puts the answers that reach the level on the board. The other rows are as if never sent.
@@ -154,10 +154,10 @@ class Worker {
   const ApplySetting& setting_;
   const Plan& plan_;
   uint64_t steps_read_ = 0;
-  service::LedgerService& book_;
-  service::PipelineRules rules_;
+  client::CommandBook& book_;
+  client::PipelineRules rules_;
   std::vector<PreparedStep> prepared_;
-  std::vector<service::RequestStep> pipeline_;
+  std::vector<client::RequestStep> pipeline_;
   std::vector<Result<Receipt>> answers_;
   std::vector<AnsweredStep> unconfirmed_;
   std::optional<steady_clock::time_point> deadline_;
@@ -169,13 +169,13 @@ Result<void> run_apply_worker(const ApplySetting& setting) {
   const auto book = setting.open_book();
   auto done = book ? Worker(setting, **book).run() : book.error();
   if (done) return done;
-  if (service::has_lost_lease(done.error().code) ||
+  if (client::has_lost_lease(done.error().code) ||
       (setting.is_remote && (!book || done.error().error_number == 0))) {
     // The rows that are left count as unanswered, never as refused.
     notify_user("the worker process has stopped: " + done.error().message());
     return {};
   }
-  if (!service::is_change_of_leader(done.error().code)) return done;
+  if (!client::is_change_of_leader(done.error().code)) return done;
   setting.board.flags().lost_leader.store_relaxed(1);
   return {};
 }

@@ -14,7 +14,7 @@ namespace casbook::files {
 inline bool is_about_row(const Error& error) { return error.code < Code::book_missing; }
 
 struct ApplySetting {
-  std::function<Result<std::shared_ptr<service::LedgerService>>()> open_book;  // in the worker's process
+  std::function<Result<std::shared_ptr<client::CommandBook>>()> open_book;  // in the worker's process
   const Plan& plan;
   const ApplyBoard& board;
   std::chrono::milliseconds patience;  // for a leader, and for the level

@@ -1,12 +1,13 @@
 // A balance as it is printed: account, ledger, available, held, position, all of them strings.
 #pragma once
 
-#include "service/names.h"
+#include <casbook/client_answers.h>
+
 #include "shared/output.h"
 
 namespace casbook::cli {
 
-Json balance_json(const service::Names::Known& account, const Balance& balance);
+Json balance_json(const client::AccountView& account);
 // Returns null, "debits", "credits" or "both".
 Json frozen_json(Frozen frozen);
 extern const std::vector<Column> kBalanceColumns;

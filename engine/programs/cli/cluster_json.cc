@@ -1,7 +1,7 @@
 #include "cli/cluster_json.h"
 
 #include "arena/counters.h"
-#include "service/names.h"
+#include "cli/record_json.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
@@ -83,14 +83,14 @@ void add_cluster_for_people(const ClusterStatus& cluster, Json& object) {
   if (cluster.staleness)
     object["stale"] = "reads may be " + std::to_string(cluster.staleness->count()) + " ms old";
   object["quorum"] =
-      service::position_text(cluster.quorum) + ", " + std::to_string(cluster.lag) + " records behind";
-  object["on_disks"] = service::position_text(cluster.durable);
+      position_text(cluster.quorum) + ", " + std::to_string(cluster.lag) + " records behind";
+  object["on_disks"] = position_text(cluster.durable);
   if (cluster.diverged.value != 0)
     object["diverged"] =
-        "seen at " + service::position_text(cluster.diverged) +
+        "seen at " + position_text(cluster.diverged) +
         ": this host's book differs from the cluster's. See the event book_diverged";
   else if (cluster.digest.value != 0)
-    object["compared"] = "up to " + service::position_text(cluster.digest);
+    object["compared"] = "up to " + position_text(cluster.digest);
   for (const NodeStatus& node : cluster.nodes)
     object["node_" + std::to_string(node.id)] = node_text(cluster, node);
 }

@@ -1,20 +1,21 @@
 #include "cli/hold_json.h"
 
+#include "support/amount_text.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
 
-Json hold_json(const HoldInfo& hold, service::Names& names, bool as_json) {
-  Json object = {{"hold", hold.id.value.text()},
-                 {"account", names.of(hold.account).id},
-                 {"ledger", names.of(hold.account).ledger},
-                 {"amount", names.amount(hold.account, hold.amount)},
+Json hold_json(const client::HoldView& hold, bool as_json) {
+  Json object = {{"hold", hold.id},
+                 {"account", hold.account},
+                 {"ledger", hold.ledger},
+                 {"amount", format_amount(hold.amount, hold.scale)},
                  {"state", hold_state_name(hold.state)},
                  {"code", hold.code},
                  {"placed", format_time(hold.placed_ms)},
                  {"position", std::to_string(hold.placed.value)}};
-  object["held"] = names.amount(hold.account, hold.held());
-  object["captured"] = names.amount(hold.account, hold.captured);
+  object["held"] = format_amount(held_by(hold), hold.scale);
+  object["captured"] = format_amount(hold.captured, hold.scale);
   if (hold.state != HoldState::open) {
     object["ended"] = format_time(hold.ended_ms);
     object["ended_position"] = std::to_string(hold.ended.value);

@@ -11,7 +11,7 @@ void add_unguarded_flag(CLI::App& command, bool& is_unguarded) {
 }
 
 Result<std::vector<service::NamedGuard>> add_job_guards(std::vector<service::NamedGuard> guards,
-                                                        const service::LedgerService& book,
+                                                        const client::CommandBook& book,
                                                         bool is_unguarded) {
   if (is_unguarded) return guards;
   const auto fences = client::read_job_fences(book.book_number());
@@ -22,7 +22,7 @@ Result<std::vector<service::NamedGuard>> add_job_guards(std::vector<service::Nam
   return base::bad_argument("a payment can have at most 4 guards" + way_out);
 }
 
-Result<void> expect_void_outside_job(const service::LedgerService& book, bool is_unguarded,
+Result<void> expect_void_outside_job(const client::CommandBook& book, bool is_unguarded,
                                      const std::string& remedy) {
   const auto guards = add_job_guards({}, book, is_unguarded);
   if (!guards) return guards.error();

@@ -4,7 +4,7 @@
 #include <string>
 #include <unordered_map>
 
-#include "service/names.h"
+#include "service/requests/command_answers.h"
 #include "shared/output.h"
 
 namespace casbook::cli {
@@ -13,18 +13,16 @@ class PaymentExport {
  public:
   enum class Rows { all, chosen };  // chosen ones may be a part of their list, so have no link id
   // Prints the header.
-  PaymentExport(service::Names names, Rows rows);
-  PaymentExport(const Book& book, Rows rows) : PaymentExport(service::Names(book), rows) {}
+  explicit PaymentExport(Rows rows);
   // Prints a row per payment or posting, and skips refusals. The retry of a refusal that it has
   // skipped names that ID in `retry_of`. Returns false if the output is closed.
-  bool add(const PaymentInfo& payment);
+  bool add(const service::PaymentDetails& payment);
 
  private:
-  Json describe(const PaymentInfo& payment) const;
+  Json describe(const service::PaymentDetails& payment) const;
 
   std::unordered_map<std::string, std::string> refused_ids_;  // by their retry IDs
   Rows rows_;
-  service::Names names_;
   Table table_;
 };
 

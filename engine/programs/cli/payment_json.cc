@@ -1,7 +1,5 @@
 #include "cli/payment_json.h"
 
-#include <span>
-
 #include "support/amount_text.h"
 #include "support/time_text.h"
 
@@ -14,7 +12,7 @@ Json user_data_json(const std::array<uint64_t, 2>& user_data) {
 }
 
 // The user data may as well be a number of the payer's own, so only a plausible time counts.
-bool has_order_time(const PaymentInfo& payment) {
+bool has_order_time(const client::PaymentView& payment) {
   constexpr uint64_t kYear1990Ms = 631'152'000'000;
   const auto [time_ms, high] = payment.user_data;
   return high == 0 && time_ms >= kYear1990Ms &&
@@ -23,98 +21,92 @@ bool has_order_time(const PaymentInfo& payment) {
 
 }  // namespace
 
-void add_particulars(const PaymentInfo& payment, Json& object) {
-  if (payment.kind != PaymentKind::payment) object["kind"] = payment_kind_name(payment.kind);
-  if (payment.related != PaymentId{}) object["related"] = payment.related.value.text();
+void add_particulars(const service::PaymentDetails& payment, Json& object) {
+  const client::PaymentView& view = payment.view;
+  if (view.kind != PaymentKind::payment) object["kind"] = payment_kind_name(view.kind);
+  if (!view.related.empty()) object["related"] = view.related;
   if (payment.linked) object["linked"] = true;
-  if (payment.counterparty.group != 0) {
-    object["counterparty"] = payment.counterparty.account.value.text();
-    object["counterparty_group"] = payment.counterparty.group;
+  if (view.counterparty_group != 0) {
+    object["counterparty"] = view.counterparty;
+    object["counterparty_group"] = view.counterparty_group;
   }
-  if (!payment.reference().empty()) object["reference"] = payment.reference();
-  if (!payment.user().empty()) object["user"] = payment.user();
-  if (has_order_time(payment))
-    object["ordered_at"] = format_time(static_cast<int64_t>(payment.user_data[0]));
+  if (!view.reference.empty()) object["reference"] = view.reference;
+  if (!view.user.empty()) object["user"] = view.user;
+  if (has_order_time(view))
+    object["ordered_at"] = format_time(static_cast<int64_t>(view.user_data[0]));
 }
 
-void add_terms(const PaymentInfo& payment, service::Names& names, Json& object) {
-  if (payment.balanced != BalancedSide::none) {
+void add_terms(const service::PaymentDetails& payment, Json& object) {
+  if (payment.balanced != BalancedSide::none && payment.has_record()) {
     object["balancing"] = balanced_side_name(payment.balanced);
-    object["maximum"] = format_maximum(payment.asked, names.of(payment.postings[0].account).scale);
+    object["maximum"] = format_maximum(payment.asked, payment.view.postings[0].scale);
     object["closes_account"] = payment.closes_account;
   }
   if (payment.keeps_hold) object["partial"] = true;
-  const HoldEffect& hold = payment.hold;
-  if ((payment.kind != PaymentKind::hold_change && !payment.keeps_hold) || hold.account == Account{})
-    return;
-  object["hold_amount"] = names.amount(hold.account, hold.amount);
-  object["hold_captured"] = names.amount(hold.account, hold.captured);
+  const auto& hold = payment.hold;
+  if ((payment.view.kind != PaymentKind::hold_change && !payment.keeps_hold) || !hold) return;
+  object["hold_amount"] = format_amount(hold->amount, hold->scale);
+  object["hold_captured"] = format_amount(hold->captured, hold->scale);
 }
 
-Json others_json(const PaymentInfo& payment, Account account, service::Names& names) {
+Json others_json(const service::PaymentDetails& payment, const client::AccountView& account) {
+  // The transit account of a ledger has the postings that other groups have booked.
+  const bool is_transit = account.id.starts_with(book::kTransitPrefix);
   Json others = Json::array();
-  for (uint32_t i = 0; i < payment.posting_count; ++i) {
-    if (payment.postings[i].account.index == account.index) continue;
-    const std::string name = names.party(payment, i);
-    if (std::ranges::count(others, Json(name)) == 0) others.push_back(name);
+  for (size_t i = 0; i < payment.postings.size(); ++i) {
+    const client::PostingView& posting = payment.view.postings[i];
+    const bool is_own = payment.postings[i].is_remote ? is_transit && posting.ledger == account.ledger
+                                                      : posting.account == account.id;
+    if (!is_own && std::ranges::count(others, Json(posting.account)) == 0) others.push_back(posting.account);
   }
   return others;
 }
 
-Json payment_json(const PaymentInfo& payment, service::Names& names) {
-  Json object = {{"id", payment.id.value.text()},
-                 {"outcome", payment.executed ? "executed" : code_name(payment.refusal)},
-                 {"position", std::to_string(payment.position.value)},
-                 {"time", format_time(payment.time_ms)},
-                 {"record_held", payment.record_held}};
-  if (!payment.record_held) return object;
+Json payment_json(const service::PaymentDetails& payment) {
+  const client::PaymentView& view = payment.view;
+  Json object = {{"id", view.id},
+                 {"outcome", view.refusal ? code_name(*view.refusal) : "executed"},
+                 {"position", std::to_string(view.position.value)},
+                 {"time", format_time(view.time_ms)},
+                 {"record_held", payment.has_record()}};
+  if (!payment.has_record()) return object;
   add_particulars(payment, object);
-  add_terms(payment, names, object);
-  object["code"] = payment.code;
-  object["user_data"] = user_data_json(payment.user_data);
-  const std::span postings(payment.postings.data(), payment.posting_count);
-  const Amount* available = payment.executed ? payment.available.data() : nullptr;
-  object["postings"] = postings_json(postings, available, names);
-  name_remote_parties(payment, object["postings"]);
+  add_terms(payment, object);
+  object["code"] = view.code;
+  object["user_data"] = user_data_json(view.user_data);
+  object["postings"] = postings_json(payment);
   return object;
 }
 
-void name_remote_parties(const PaymentInfo& payment, Json& postings) {
-  for (uint32_t i = 0; i < payment.posting_count; ++i) {
-    if (!book::is_booked_elsewhere(payment, i)) continue;
-    postings[i]["account"] = payment.remote_accounts[i].data();
-    postings[i].erase("available");
-  }
+Json posting_json(const client::PostingView& posting, std::optional<Amount> available) {
+  Json object = {{"account", posting.account},
+                 {"side", side_name(posting.side)},
+                 {"amount", format_amount(posting.amount, posting.scale)},
+                 {"ledger", posting.ledger}};
+  if (available) object["available"] = format_amount(*available, posting.scale);
+  return object;
 }
 
-Json postings_json(std::span<const Posting> postings, const Amount* available, service::Names& names) {
+Json postings_json(const service::PaymentDetails& payment) {
   Json list = Json::array();
-  for (size_t i = 0; i < postings.size(); ++i) {
-    const service::Names::Known& account = names.of(postings[i].account);
-    list.push_back({{"account", account.id},
-                    {"side", side_name(postings[i].side)},
-                    {"amount", format_amount(postings[i].amount, account.scale)},
-                    {"ledger", account.ledger}});
-    if (available && !names.hides_balance(postings[i].account))
-      list.back()["available"] = names.amount(postings[i].account, available[i]);
-  }
+  for (size_t i = 0; i < payment.postings.size(); ++i)
+    list.push_back(posting_json(payment.view.postings[i], payment.postings[i].available));
   return list;
 }
 
-std::string postings_text(const PaymentInfo& payment, service::Names& names) {
-  std::string text;
+std::string postings_text(const client::PaymentView& payment) {
   const auto& postings = payment.postings;
-  const auto amount_text = [&](const Posting& posting) {
-    return names.amount(posting.account, posting.amount) + " " + names.of(posting.account).ledger;
+  const auto amount_text = [](const client::PostingView& posting) {
+    return format_amount(posting.amount, posting.scale) + " " + posting.ledger;
   };
-  const bool is_transfer = payment.posting_count == 2 && postings[0].side == Side::debit;
+  const bool is_transfer = postings.size() == 2 && postings[0].side == Side::debit;
   if (is_transfer)
-    return names.party(payment, 0) + " -> " + names.party(payment, 1) + " " +
-           amount_text(postings[0]);
-  for (uint32_t i = 0; i < payment.posting_count; ++i) {
+    return postings[0].account + " -> " + postings[1].account + " " + amount_text(postings[0]);
+  std::string text;
+  for (const client::PostingView& posting : postings) {
     text += text.empty() ? "" : ", ";
-    text += side_name(postings[i].side);
-    text += " " + names.party(payment, i) + " " + amount_text(postings[i]);
+    text += side_name(posting.side);
+    text += " " + posting.account + " " + amount_text(posting);
   }
   return text;
 }

@@ -1,7 +1,6 @@
 #include "cli/record_json.h"
 
 #include "cli/payment_json.h"
-#include "service/history/payment_finder.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
@@ -16,27 +15,32 @@ Json guards_json(const LogRecord& record) {
 
 }  // namespace
 
-Json record_json(const LogRecord& record, service::Names& names) {
+std::string position_text(Position position) {
+  return std::to_string(position.value) + " (term " + std::to_string(position.term()) + ", lsn " +
+         std::to_string(position.lsn()) + ")";
+}
+
+Json record_json(const LogRecord& record, service::PaymentDescriber& names) {
   Json object = {{"position", std::to_string(record.position.value)},
                  {"time", format_time(record.time_ms)},
                  {"kind", record_kind_name(record.kind)}};
-  if (record.payment.record_held) object["payment"] = payment_json(record.payment, names);
+  if (record.payment.record_held) object["payment"] = payment_json(names.describe(record.payment));
   for (const PaymentInfo& payment : record.linked)
-    object["payments"].push_back(payment_json(payment, names));
+    object["payments"].push_back(payment_json(names.describe(payment)));
   if (!api::payments_of(record).empty()) object["guard_tokens"] = guards_json(record);
-  if (record.account != Account{}) object["account"] = names.of(record.account).id;
+  if (record.account != Account{}) object["account"] = names.find_party(record.account).id;
   if (!record.name.empty()) object["lease"] = record.name;
   if (!record.value.empty()) object["value"] = record.value;
   return object;
 }
 
-std::string record_text(const LogRecord& record, service::Names& names) {
+std::string record_text(const LogRecord& record, service::PaymentDescriber& names) {
   std::string text = std::to_string(record.position.value) + "  " + format_time(record.time_ms) +
                      "  " + record_kind_name(record.kind);
   for (const PaymentInfo& payment : api::payments_of(record)) {
     text += "  " + payment.id.value.text();
     if (!payment.executed) text += std::string("  ") + code_name(payment.refusal);
-    text += "  " + postings_text(payment, names);
+    text += "  " + postings_text(names.describe(payment).view);
     if (payment.related != PaymentId{})
       text += std::string("  ") + payment_kind_name(payment.kind) + " of " +
               payment.related.value.text();
@@ -44,7 +48,7 @@ std::string record_text(const LogRecord& record, service::Names& names) {
     if (!payment.user().empty()) text.append("  by ").append(payment.user());
   }
   for (const Lease& guard : record.guards) text += "  token " + std::to_string(guard.token.value);
-  if (record.account != Account{}) text += "  " + names.of(record.account).id;
+  if (record.account != Account{}) text += "  " + names.find_party(record.account).id;
   if (!record.name.empty()) text += "  " + record.name;
   return plain_text(text) + "\n";
 }

@@ -3,13 +3,16 @@
 
 #include <casbook/log.h>
 
-#include "service/names.h"
+#include "service/queries/payment_details.h"
 #include "shared/output.h"
 
 namespace casbook::cli {
 
-Json record_json(const LogRecord& record, service::Names& names);
+// Returns the position with its term and LSN.
+std::string position_text(Position position);
+
+Json record_json(const LogRecord& record, service::PaymentDescriber& names);
 // Returns one line for people, with its line break.
-std::string record_text(const LogRecord& record, service::Names& names);
+std::string record_text(const LogRecord& record, service::PaymentDescriber& names);
 
 }  // namespace casbook::cli

@@ -11,11 +11,6 @@
 namespace casbook::service {
 namespace {
 
-Position find_omitted_tail(const history::BookHistory& history, uint64_t last_lsn) {
-  return history.has_undurable_tail() && last_lsn >= history.end().lsn() ? history.end()
-                                                                         : Position{};
-}
-
 void warn_of_wrong_dates(const history::BookHistory& history) {
   for (const uint64_t lsn : history.doubtful_lsns())
     notify_user("warning: " + history::describe_doubtful_cut(lsn));
@@ -48,8 +43,7 @@ Result<PeriodBounds> find_period(history::BookHistory& history, const AskedPerio
   auto period = history.find_period(asked.from_ms, asked.to_ms);
   if (!period) return explain_past(history, period.error());
   const bool is_behind_gap = !asked.from_ms && period->after != 0;
-  PeriodBounds bounds{*period, is_behind_gap ? describe_gaps(history) : "",
-                      find_omitted_tail(history, period->until)};
+  PeriodBounds bounds{*period, is_behind_gap ? describe_gaps(history) : ""};
   warn_of_wrong_dates(history);
   return bounds;
 }

@@ -1,21 +1,18 @@
-// The periods and moments that a caller can ask for.
+// Finds the periods and moments that a caller asks for in the history.
 #pragma once
 
 #include "history/book_history.h"
+#include "service/requests/periods.h"
 
 namespace casbook::service {
 
-struct AskedPeriod {
-  std::optional<int64_t> from_ms, to_ms;  // to: the first moment that is left out
-};
 // Errors: bad_argument if the period ends before it begins.
 Result<void> check_period(const AskedPeriod& asked);
 // Returns past_missing for an output that would begin before these gaps.
 Error refuse_gap(const std::string& gaps);
 struct PeriodBounds {
   history::Period period;
-  std::string gaps{};      // before a period that has no start
-  Position durable_end{};  // if later records of the period are not durable yet
+  std::string gaps{};  // before a period that has no start
 };
 // A period without a start begins after the last gap.
 Result<PeriodBounds> find_period(history::BookHistory& history, const AskedPeriod& asked);
@@ -40,12 +37,6 @@ Result<void> expect_one_owner(history::BookHistory& history, Account account,
 Result<AccountBalance> read_opening(history::BookHistory& history, Account account,
                                     history::Period period);
 
-struct RequestedMoment {
-  Position position;
-  std::optional<int64_t> before_ms;
-
-  bool is_now() const { return position.value == 0 && !before_ms; }
-};
 // Returns the balances of the accounts that were open at that moment. If `must_be_served`, it fails
 // with slot_moved if another group had the first account then.
 Result<BookSnapshot> read_past_balances(const std::string& book, const std::string& directory,

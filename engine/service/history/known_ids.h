@@ -4,84 +4,26 @@
 
 #include <functional>
 #include <memory>
-#include <span>
-#include <unordered_set>
 
-#include <casbook/book.h>
-#include <map>
-
-namespace casbook::api {
-struct Core;
-}
+#include "api/core.h"
+#include "service/requests/command_answers.h"
 
 namespace casbook::service {
 
-struct KnownId {
-  PaymentId id;
-  uint64_t content = 0;
-  Position position;
-  int64_t time_ms = 0;
-  bool is_executed = false;  // or on its way to another group; otherwise it is a recorded refusal
-};
+// Returns the slot whose payer has used the ID, or kSlotCount for several. Returns nothing if no
+// use has a slot, as in a book that is not sharded.
+Result<book::PayerSlot> find_slot_of_id(const api::Core& core, const PaymentId& id);
 
-// The last records that a reading of payments needed, and that this host lacks.
-struct SkippedGap {
-  uint64_t last_lsn = 0;  // 0 if nothing was skipped
-};
+// Visits once each ID that had a result before the call. It reads the whole table and the runs on
+// disk. Errors: backpressure if a run cannot be read.
+Result<void> scan_ids(const api::Core& core,
+                      const std::function<void(const PaymentId&, const book::IdAnswer&)>& visit);
 
-// What a scan must not miss, besides the IDs that were looked up or read before.
-struct WantedIds {
-  std::vector<uint64_t> contents{};
-  std::vector<std::string> message_ids{};  // with which a text ID begins, before a slash
-};
+// Visits the executed payments from `from` on, or only those in the ring if that is {}. It ends
+// after the record in which `visit` returns false. Returns whether this host lacks any of them.
+Result<bool> read_executed(const std::shared_ptr<api::Core>& core, Position from,
+                           const std::function<bool(const PaymentInfo&)>& visit);
 
-// For each tag_of_file() that has answers in the book, the LSN of the first. The tag kAnyFile
-// stands for payments whose file cannot be told.
-using FileTags = std::map<uint64_t, uint64_t>;
-constexpr uint64_t kAnyFile = 0;
-
-class KnownIds {
- public:
-  using PaymentVisitor = std::function<bool(const PaymentInfo&)>;
-
-  virtual ~KnownIds() = default;
-  // Announces calls of find_position(), so that they need no round trip each.
-  virtual void prefetch(std::span<const PaymentId>) {}
-  // Returns {} for an unused ID.
-  virtual Result<Position> find_position(const PaymentId& id) = 0;
-  // Returns the hashes that the table may hold for this payment: one, or two if the book has joined
-  // a sharded deployment.
-  virtual std::vector<uint64_t> hash_contents(const Payment& payment) = 0;
-  // Visits once each wanted ID that had a result before the call, and possibly others.
-  // It reads the whole table and the runs on disk. Returns the position of the
-  // oldest of all IDs, or {}. Errors: backpressure if a run cannot be read.
-  virtual Result<Position> scan(const WantedIds& wanted,
-                                const std::function<void(const KnownId&)>& visit) = 0;
-  // Visits the executed payments from `from` on, or only those in the ring if that is {}. It may
-  // leave out those whose user data begins with none of the `tags`, and may end after the record in
-  // which `visit` returns false.
-  virtual Result<SkippedGap> read_payments(Position from, const std::unordered_set<uint64_t>& tags,
-                                           const PaymentVisitor& visit) = 0;
-
-  // Reads all IDs, and the history of the hashed ones.
-  virtual Result<FileTags> list_files() = 0;
-};
-
-// It leaves out nothing.
-class LocalKnownIds final : public KnownIds {
- public:
-  explicit LocalKnownIds(std::shared_ptr<api::Core> core) : core_(std::move(core)) {}
-
-  Result<Position> find_position(const PaymentId& id) override;
-  std::vector<uint64_t> hash_contents(const Payment& payment) override;
-  Result<Position> scan(const WantedIds&,
-                        const std::function<void(const KnownId&)>& visit) override;
-  Result<SkippedGap> read_payments(Position from, const std::unordered_set<uint64_t>&,
-                                   const PaymentVisitor& visit) override;
-  Result<FileTags> list_files() override;
-
- private:
-  std::shared_ptr<api::Core> core_;
-};
+Result<FileTags> list_file_tags(const std::shared_ptr<api::Core>& core);
 
 }  // namespace casbook::service

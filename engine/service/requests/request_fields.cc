@@ -9,7 +9,6 @@ namespace casbook::service {
 
 namespace {
 
-using Written = std::optional<FieldValues>;
 using Kind = PaymentKind;
 
 template <Kind... kKinds>
@@ -21,12 +20,6 @@ using MemberKeyword = std::pair<std::string_view, Kind>;
 constexpr MemberKeyword kMemberKeywords[] = {
     {"payment", Kind::payment},        {"hold", Kind::hold},      {"capture", Kind::capture},
     {"changehold", Kind::hold_change}, {"void", Kind::hold_void}, {"refund", Kind::refund}};
-
-std::string in_capitals(std::string_view keyword) {
-  std::string word(keyword);
-  for (char& letter : word) letter = static_cast<char>(letter - 'a' + 'A');
-  return word;
-}
 
 template <Side kSide>
 Result<void> take_posting(NamedRequest& into, Words values) {
@@ -92,11 +85,6 @@ Result<void> parse_user_data(NamedRequest& into, std::string_view text) {
   return bad_word("user data", "two whole numbers like 7_0", text);
 }
 
-Written write_user_data(const NamedRequest& of) {
-  const auto [low, high] = of.payment.user_data();
-  return (low | high) != 0 ? FieldValues{std::to_string(low), std::to_string(high)} : Written();
-}
-
 // The time of an order is the first word of its user data, in milliseconds since 1970.
 Result<void> parse_order_time(NamedRequest& into, std::string_view text) {
   const auto time_ms = parse_time(text);
@@ -129,21 +117,6 @@ Result<void> take_balancing(NamedRequest& into, Words values) {
   return {};
 }
 
-Written one_value(std::string text) {
-  Written values(std::in_place);
-  values->push_back(std::move(text));
-  return values;
-}
-Written text_if_any(std::string_view text) {
-  return text.empty() ? Written() : one_value(std::string(text));
-}
-Written number_if_any(uint64_t number) {
-  return number ? one_value(std::to_string(number)) : Written();
-}
-Written id_if_any(const ExternalId& id) {
-  return id.size() != 0 ? one_value(id.text()) : Written();
-}
-
 // Completes the row of a flag, which gives a member of the terms that value.
 template <auto kMember, auto kValue = true>
 constexpr RequestField flag(RequestField row) {
@@ -154,17 +127,13 @@ constexpr RequestField flag(RequestField row) {
   row.take = kSet;
   row.parse = kSet;
   row.is_set = [](const PaymentTerms& terms) { return terms.*kMember == kValue; };
-  row.write = [](auto& of) { return of.terms.*kMember == kValue ? FieldValues() : Written(); };
   return row;
 }
 
-// write_command() writes the postings and guards after the first row, so that the first account
-// stands where cluster clients expect it.
 // clang-format off
 constexpr RequestField kRequestFields[] = {
     {.kinds = kWithoutDebit | kOf<Kind::capture>, .keyword = "of", .value_count = 1,
      .take = [](auto& into, Words values) { return parse_id("OF", values[0], into.terms.related); },
-     .write = [](auto& of) { return id_if_any(of.terms.related.value); },
      .column = "related_id", .cell = &RequestText::related_id,
      .parse = [](auto& into, auto id) { return parse_id("related id", id, into.terms.related); }},
     {kWithPostings, "debit", 2, true, take_posting<Side::debit>},
@@ -173,31 +142,23 @@ constexpr RequestField kRequestFields[] = {
     {.keyword = "guard", .value_count = 2, .may_repeat = true, .take = take_guard},
     {.keyword = "counter", .value_count = 2, .may_repeat = true, .take = take_counter},
     {.kinds = kOf<Kind::refund, Kind::hold_change>, .keyword = "amount", .value_count = 1,
-     .take = take_text<&NamedRequest::amount>,
-     .write = [](auto& of) { return of.amount ? FieldValues{decimal_of(*of.amount)} : Written(); }},
+     .take = take_text<&NamedRequest::amount>},
     {.kinds = kWithoutDebit, .keyword = "account", .value_count = 1,
-     .take = [](auto& into, Words id) { return parse_id("ACCOUNT", id[0], into.account.emplace()); },
-     .write = [](auto& of) { return of.account ? id_if_any(of.account->value) : Written(); }},
+     .take = [](auto& into, Words id) { return parse_id("ACCOUNT", id[0], into.account.emplace()); }},
     {.kinds = kOf<Kind::refund>, .keyword = "position", .value_count = 1,
      .take = [](auto& into, Words at) { return parse_position("POSITION", at[0], into.original_at); },
-     .write = [](auto& of) { return number_if_any(of.original_at.value_or(Position{}).value); },
      .option = "--position", .value_name = "POSITION",
      .help = "Position of the payment, if its ID was paid more than once",
      .cell = &RequestText::position, .parse = parse_original},
     {.kinds = kOf<Kind::hold, Kind::hold_change>, .keyword = "ttl", .value_count = 1,
      .take = [](auto& into, Words ttl) { return parse_ttl(ttl[0], kHoldForever, into.terms.ttl); },
-     .write = [](auto& of) { return of.terms.ttl == kHoldForever ? text_if_any("forever")
-                                        : number_if_any(of.terms.ttl.count()); },
      .option = "--ttl", .value_name = "TIME",
      .help = "Time from now until the hold expires, such as 30m, 7d or forever",
      .column = "hold_ttl", .cell = &RequestText::hold_ttl, .parse = parse_hold_ttl},
     flag<&PaymentTerms::keeps_hold>(
         {.kinds = kOf<Kind::capture>, .keyword = "partial", .option = "--partial",
-         .help = "Keep the rest held, for further captures", .column = "partial",
-         .reply_name = "partial", .recorded = &PaymentInfo::keeps_hold}),
-    {.kinds = kOf<Kind::payment>, .keyword = "balancing", .value_count = 1, .take = take_balancing,
-     .write = [](auto& of) {
-       return text_if_any(of.is_balancing() ? balanced_side_name(of.terms.balanced) : ""); }},
+         .help = "Keep the rest held, for further captures", .column = "partial"}),
+    {.kinds = kOf<Kind::payment>, .keyword = "balancing", .value_count = 1, .take = take_balancing},
     flag<&PaymentTerms::balanced, BalancedSide::debit>(
         {.kinds = kOf<Kind::payment>, .option = "--balancing",
          .help = "Move what the debited account has available, up to --amount",
@@ -208,10 +169,8 @@ constexpr RequestField kRequestFields[] = {
          .column = "balancing_credit"}),
     flag<&PaymentTerms::closes_account>(
         {.kinds = kOf<Kind::payment>, .keyword = "close", .option = "--close",
-         .help = "Close the account that the payment has balanced", .column = "close",
-         .reply_name = "closes", .recorded = &PaymentInfo::closes_account}),
+         .help = "Close the account that the payment has balanced", .column = "close"}),
     {.keyword = "code", .value_count = 1, .take = take_code,
-     .write = [](auto& of) { return number_if_any(of.payment.code()); },
      .option = "--code", .value_name = "N",
      .help = "Your own category number, stored for reconciliation",
      .column = "code", .cell = &RequestText::code, .parse = parse_code},
@@ -219,30 +178,18 @@ constexpr RequestField kRequestFields[] = {
      .help = "Time of the order, which must be the same in a retry",
      .column = "time", .other_headings = "date, timestamp",
      .cell = &RequestText::time, .parse = parse_order_time},
-    {.keyword = "userdata", .value_count = 2, .take = take_user_data, .write = write_user_data,
+    {.keyword = "userdata", .value_count = 2, .take = take_user_data,
      .option = "--user-data", .value_name = "LOW_HIGH",
      .help = "Two whole numbers such as 7_0, stored for reconciliation",
      .column = "user_data", .other_headings = "transfer key",
      .cell = &RequestText::user_data, .parse = parse_user_data},
     {.keyword = "reference", .value_count = 1,
      .take = [](auto& into, Words values) { return parse_reference(into, values[0]); },
-     .write = [](auto& of) { return text_if_any(of.payment.reference()); },
      .option = "--reference", .value_name = "TEXT", .help = "Remittance text, up to 140 bytes",
      .column = "reference", .other_headings = "remittance, remittance information",
      .cell = &RequestText::reference, .parse = parse_reference}};
 // clang-format on
 static_assert(std::size(kRequestFields) <= 32);
-
-void write_fields(std::span<const RequestField> fields, const NamedRequest& request,
-                  WordList& words) {
-  for (const RequestField& field : fields) {
-    if (!field.write || field.keyword.empty()) continue;
-    Written values = field.write(request);
-    if (!values) continue;
-    words.push_back(in_capitals(field.keyword));
-    std::ranges::move(*values, std::back_inserter(words));
-  }
-}
 
 // The flags must stand in the order of the table, and none may undo another.
 Result<void> parse_flags(std::string_view text, NamedRequest& into) {
@@ -271,47 +218,33 @@ std::optional<PaymentKind> find_member_kind(std::string_view keyword) {
   return std::nullopt;
 }
 
-WordList write_command(std::span<const NamedRequest> requests) {
-  constexpr size_t kUsualWordsMax = 20;  // of a capture with a fee, a reference and a stamp
-  CASBOOK_ASSERT(!requests.empty());
-  const NamedRequest& first = requests.front();
-  std::string ledger = first.postings.empty() ? first.ledger : first.postings[0].ledger;
-  WordList words;
-  words.reserve(kUsualWordsMax);
-  const auto add = [&](auto&&... more) {
-    (words.emplace_back(std::forward<decltype(more)>(more)), ...);
-  };
-  const auto use_ledger = [&](const std::string& next) {
-    if (next != ledger) add("LEDGER", ledger = next);
-  };
-  const bool is_list = requests.size() > 1;
-  if (is_list) add("CASBOOK.PAYLINKED", ledger);
-  for (const NamedRequest& request : requests) {
-    const Kind kind = request.terms.kind;
-    const auto* const member = std::ranges::find(kMemberKeywords, kind, &MemberKeyword::second);
-    CASBOOK_ASSERT(member != std::end(kMemberKeywords));
-    const std::string keyword = in_capitals(member->first);
-    add(is_list ? keyword : "CASBOOK." + (kind == Kind::payment ? "PAY" : keyword),
-        request.id().value.text());
-    if (!is_list && kind != Kind::hold_void) add(ledger);
-    write_fields(request_fields().first(1), request, words);
-    if (request.postings.empty() && !request.ledger.empty()) use_ledger(request.ledger);
-    for (const NamedPosting& posting : request.postings) {
-      use_ledger(posting.ledger);
-      add(in_capitals(side_name(posting.side)), posting.account.value.text(),
-          decimal_of(posting.amount));
-    }
-    for (const NamedGuard& guard : request.guards) {
-      CASBOOK_ASSERT(guard.token);
-      // The gateway would take a number without a term for a mistake. No commit has the LSN 0.
-      const bool lacks_term = guard.token->term() == 0 && guard.token->value != 0;
-      add("GUARD", guard.lease,
-          (guard.epoch != 0 ? std::to_string(guard.epoch) + ":" : "") +
-              std::to_string((lacks_term ? Position::of(1, 0) : *guard.token).value));
-    }
-    write_fields(request_fields().subspan(1), request, words);
+client::Transfer make_transfer(const NamedRequest& request) {
+  const PaymentTerms& terms = request.terms;
+  client::Transfer transfer{.kind = terms.kind,
+                            .id = request.id().value.text(),
+                            .ledger = request.ledger,
+                            .related = terms.related.value.text(),
+                            .ttl = terms.ttl,
+                            .amount = request.amount,
+                            .reference = std::string(request.payment.reference()),
+                            .code = request.payment.code(),
+                            .user_data = request.payment.user_data(),
+                            .keeps_hold = terms.keeps_hold,
+                            .balanced = terms.balanced,
+                            .closes_account = terms.closes_account,
+                            .original = request.original_at.value_or(Position{}),
+                            .payer = request.account ? request.account->value.text() : ""};
+  transfer.postings.reserve(request.postings.size());
+  for (const NamedPosting& posting : request.postings)
+    transfer.postings.push_back({posting.side, posting.account.value.text(), posting.amount,
+                                 posting.ledger == request.ledger ? "" : posting.ledger});
+  for (const NamedGuard& guard : request.guards) {
+    CASBOOK_ASSERT(guard.token);
+    // The gateway would take a number without a term for a mistake. No commit has the LSN 0.
+    transfer.guards.push_back(
+        {guard.lease, guard.token->term() == 0 ? Position::of(1, 0) : *guard.token, guard.epoch});
   }
-  return words;
+  return transfer;
 }
 
 Result<void> parse_fields(const RequestText& text, NamedRequest& into) {

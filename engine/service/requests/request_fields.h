@@ -1,16 +1,14 @@
 // The table of a request's fields. The gateway's keywords, the command's options and the columns of
-// a file come from it, for reading and for writing.
+// a file come from it.
 #pragma once
 
-#include <boost/container/static_vector.hpp>
+#include <casbook/client_requests.h>
 
 #include "service/requests/named_request.h"
 
 namespace casbook::service {
 
 using Words = std::span<const std::string_view>;
-using WordList = std::vector<std::string>;
-using FieldValues = boost::container::static_vector<std::string, 2>;
 
 // The fields as a file or the command has them. An empty text is not given.
 struct RequestText {
@@ -21,12 +19,11 @@ struct RequestText {
 struct RequestField {
   uint32_t kinds = UINT32_MAX;  // has a bit for each PaymentKind that takes the field
 
-  // At the gateway. `write` returns the values, or nothing if the request lacks the field.
+  // At the gateway.
   std::string_view keyword{};
   size_t value_count = 0;
   bool may_repeat = false;
   Result<void> (*take)(NamedRequest&, Words values) = nullptr;
-  std::optional<FieldValues> (*write)(const NamedRequest&) = nullptr;
 
   // In the command and in a file. A flag has `is_set` and no `cell`, and `column` is its name.
   const char* option = nullptr;
@@ -38,10 +35,6 @@ struct RequestField {
   Result<void> (*parse)(NamedRequest&, std::string_view text) = nullptr;
   bool (*is_set)(const PaymentTerms&) = nullptr;
 
-  // A flag in the details of a recorded payment, at the gateway.
-  const char* reply_name = nullptr;
-  bool PaymentInfo::* recorded = nullptr;
-
   bool is_of(PaymentKind kind) const { return kinds >> static_cast<int>(kind) & 1; }
 };
 
@@ -50,9 +43,8 @@ std::span<const RequestField> request_fields();
 
 // Returns the kind of the member of a linked list that this keyword begins.
 std::optional<PaymentKind> find_member_kind(std::string_view keyword);
-// Returns the gateway's command for one request, or for a linked list.
-// Precondition: each request has a ledger.
-WordList write_command(std::span<const NamedRequest> requests);
+// Returns the request as the client has it. Precondition: each guard has a token.
+client::Transfer make_transfer(const NamedRequest& request);
 
 // Reads the fields into a request that has its kind. Errors: bad_argument, which names the field.
 Result<void> parse_fields(const RequestText& text, NamedRequest& into);

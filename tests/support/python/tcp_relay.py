@@ -10,7 +10,7 @@ class TcpRelay:
         self.target = target
         self.sent = bytearray()
         self.accepted = 0
-        self.held_back_from = None  # the first bytes that do not pass
+        self.held_back_from = None  # the first bytes that do not pass, or a pattern for them
         self.requests_pass = threading.Event()
         self.replies_pass = threading.Event()
         self.release()
@@ -52,7 +52,8 @@ class TcpRelay:
         with contextlib.suppress(OSError):
             while data := source.recv(65536):
                 record += data
-                if self.held_back_from and self.held_back_from in data:
+                first = self.held_back_from
+                if first and (first in data if isinstance(first, bytes) else first.search(data)):
                     self.held_back_from = None
                     gate.clear()
                 gate.wait()

@@ -161,7 +161,7 @@ bool report_rows(const files::Plan& plan, const files::ApplySummary& summary, Js
   return static_cast<bool>(written);
 }
 
-void warn_of_full_table(const service::LedgerService& book, const files::ApplySummary& summary) {
+void warn_of_full_table(const client::CommandBook& book, const files::ApplySummary& summary) {
   if (const uint64_t room = count_payment_room(book); summary.executed > room)
     print_error("the book has space for only about " + std::to_string(room) +
                 " more payment IDs. Enlarge it with casbook resize --payments");
@@ -221,13 +221,13 @@ Result<std::string> finish_level(const ApplyTarget& target, const files::ApplySu
 // Returns whether answers at this result of finish_level() are as safe as the book can make them.
 bool is_best_level(const ApplyTarget& target, const std::string& level) {
   if (level == "none" || level == level_name(Level::durable)) return true;
-  if (target.remote()) return level == target.remote()->best_level();
+  if (target.remote()) return level == level_name(target.remote()->best_level());
   const auto book = Book::observe(target.book(), target.directory());
   return book && level == level_name(book->best_level());
 }
 
 Result<void> record_orders(const ApplyTarget& target, files::FileRun& run) {
-  const auto begun = run.needs_begin() ? run.begin(target.observe(service::Access::write)) : Result<void>();
+  const auto begun = run.needs_begin() ? run.begin(target.observe(client::Access::write)) : Result<void>();
   if (begun) return {};
   return base::error_of(begun.error().code, "cannot record the file, so this run paid nothing: " + base::cause_of(begun.error()));
 }
@@ -239,7 +239,7 @@ Result<void> conclude_run(const ApplyTarget& target, files::FileRun& run, bool i
   if (has_rejections && !run.is_recorded())
     print_error("warning: the book keeps no record of this file, so applying it again may pay transfers that the report calls rejected");
   if (is_settled && run.is_recorded()) {
-    const auto book = target.observe(service::Access::write);
+    const auto book = target.observe(client::Access::write);
     auto ended = book ? run.end(**book) : book.error();
     if (ended && report) ended = target.await_entries(run.message().entry.tag, run.count_message_entries());
     // Without this entry, the orders are looked up by their IDs.
@@ -282,7 +282,7 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
       return refuse(common, made.error());
   Result<std::vector<files::PlannedAccount>> opened = std::vector<files::PlannedAccount>{};
   if (arguments.plan.opens_accounts) {
-    const auto book = target.observe(service::Access::write);
+    const auto book = target.observe(client::Access::write);
     opened = book ? files::open_missing_accounts(**book, plan, arguments.limits) : book.error();
   }
   if (!opened) return refuse_payment(common, opened.error());
@@ -333,7 +333,7 @@ ExitCode apply(const ApplyArguments& given, const Common& common) {
   files::RejectsFile rejects(find_rejects_path(arguments));
   if (!rejects.path().empty())
     if (auto opened = rejects.open(arguments.file); !opened) return refuse(common, opened.error());
-  const service::Access access = arguments.plan.only_checks ? service::Access::read : service::Access::write;
+  const client::Access access = arguments.plan.only_checks ? client::Access::read : client::Access::write;
   const auto target = ApplyTarget::open(arguments.book, common, access, arguments.level);
   if (!target) return refuse_unreached(common, target.error());
   if (auto possible = expect_dry_run_possible(arguments, *target); !possible)

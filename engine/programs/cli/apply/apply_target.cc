@@ -12,40 +12,39 @@
 namespace casbook::cli {
 
 Result<ApplyTarget> ApplyTarget::open(const std::string& book, const Common& common,
-                                      service::Access access, const service::LevelOptions& level) {
+                                      client::Access access, const service::LevelOptions& level) {
   ApplyTarget target(book, common);
   target.level_ = level;
   target.level_.is_deferred = true;
   if (!is_url(book)) return target;
-  auto remote = client::RemoteService::open(book, access, target.level_);
+  auto remote = open_book(book, common, access, target.level_);
   if (!remote) return remote.error();
   (*remote)->require_all_groups();
   target.remote_ = std::move(*remote);
   return target;
 }
 
-Result<std::shared_ptr<service::LedgerService>> ApplyTarget::observe(service::Access access) const {
+Result<std::shared_ptr<client::CommandBook>> ApplyTarget::observe(client::Access access) const {
   if (remote_) return {remote_};
   auto book = open_book(book_, common_, access, level_);
   if (!book) return book;
   // A stage looks up many IDs. It is short, so it may keep an ID run open after its removal.
   struct Stage {
-    std::shared_ptr<service::LedgerService> book;
+    std::shared_ptr<client::CommandBook> book;
     std::shared_ptr<const api::Core> core;
     api::OpenRunsOwner runs{};
   };
   const auto stage = std::make_shared<Stage>(*book, BookAccess::core_of(*(*book)->local()));
   stage->runs.tend(stage->core.get());
-  return std::shared_ptr<service::LedgerService>(stage, book->get());
+  return std::shared_ptr<client::CommandBook>(stage, book->get());
 }
 
-Result<std::shared_ptr<service::LedgerService>> ApplyTarget::open_again() const {
-  if (!remote_) return open_book(book_, common_, service::Access::write, level_);
-  const auto own = client::RemoteService::open(book_, service::Access::write, level_,
-                                               remote_->client().router().book());
-  if (!own) return own.error();
-  (*own)->require_all_groups();
-  return {*own};
+Result<std::shared_ptr<client::CommandBook>> ApplyTarget::open_again() const {
+  if (!remote_) return open_book(book_, common_, client::Access::write, level_);
+  const auto own = std::make_shared<client::CommandBook>(client::Access::write, level_);
+  own->require_all_groups();
+  const auto opened = own->open_by_url(book_, remote_->book_number());
+  return opened ? Result(own) : opened.error();
 }
 
 Result<void> ApplyTarget::check_level() const {
@@ -58,7 +57,7 @@ Result<void> ApplyTarget::await_reads() const {
   if (remote_) return remote_->await_reads();
   service::LevelOptions at_once = level_;
   at_once.is_deferred = false;
-  const auto book = open_book(book_, common_, service::Access::read, at_once);
+  const auto book = open_book(book_, common_, client::Access::read, at_once);
   return book ? Result<void>() : book.error();
 }
 
@@ -69,13 +68,13 @@ Result<void> ApplyTarget::expect_whole_view(const std::string& what) const {
   return base::bad_argument(what + " needs a gateway user with the permission read for everything");
 }
 
-bool may_book_grow(const service::LedgerService& book) {
+bool may_book_grow(const client::CommandBook& book) {
   if (!book.local()) return false;
   const auto core = BookAccess::core_of(*book.local());
   return api::can_accounts_grow(*core) || api::is_being_resized(*core);
 }
 
-uint64_t count_payment_room(const service::LedgerService& book) {
+uint64_t count_payment_room(const client::CommandBook& book) {
   if (!book.local()) return UINT64_MAX;
   const auto core = BookAccess::core_of(*book.local());
   if (book::can_spill(core->store)) return UINT64_MAX;
@@ -86,9 +85,7 @@ uint64_t count_payment_room(const service::LedgerService& book) {
 
 Result<void> ApplyTarget::await_best_level() const {
   if (remote_) {
-    const auto reply =
-        remote_->client().send({.bytes = service::encode_link_request(service::DescribeBook{}),
-                                .level = service::AskedLevel::best});
+    const auto reply = remote_->describe_book(service::AskedLevel::best);
     if (reply && remote_->has_been_replaced()) return Code::undone;
     return reply ? Result<void>() : reply.error();
   }

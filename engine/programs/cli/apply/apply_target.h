@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cli/menu.h"
-#include "client/service/remote_service.h"
+#include "client/direct/command_book.h"
 
 namespace casbook::cli {
 
@@ -10,19 +10,19 @@ class ApplyTarget {
  public:
   // Logs in at once if `book` is a URL. `access` says whether the run may pay.
   static Result<ApplyTarget> open(const std::string& book, const Common& common,
-                                  service::Access access, const service::LevelOptions& level);
+                                  client::Access access, const service::LevelOptions& level);
 
   const std::string& book() const { return book_; }
   const std::string& directory() const { return common_.directory; }
   std::chrono::milliseconds timeout() const { return level_.timeout; }
   // Returns null for a book on this host.
-  client::RemoteService* remote() const { return remote_.get(); }
+  client::CommandBook* remote() const { return remote_.get(); }
   // A book on this host is opened anew for each stage of the run, because it may have been replaced
   // meanwhile.
-  Result<std::shared_ptr<service::LedgerService>> observe(
-      service::Access access = service::Access::read) const;
+  Result<std::shared_ptr<client::CommandBook>> observe(
+      client::Access access = client::Access::read) const;
   // Opens the same book for a worker, which needs its own connection.
-  Result<std::shared_ptr<service::LedgerService>> open_again() const;
+  Result<std::shared_ptr<client::CommandBook>> open_again() const;
   // Returns level_unavailable if a book on this host cannot reach the run's level at present.
   Result<void> check_level() const;
   // Returns when the book has all that was acknowledged, and all that it has is at the run's level.
@@ -41,12 +41,12 @@ class ApplyTarget {
   std::string book_;
   Common common_;
   service::LevelOptions level_;  // deferred
-  std::shared_ptr<client::RemoteService> remote_;
+  std::shared_ptr<client::CommandBook> remote_;
 };
 
 // Returns whether an opening waits for a full table of accounts to grow.
-bool may_book_grow(const service::LedgerService& book);
+bool may_book_grow(const client::CommandBook& book);
 // Returns about how many more payment IDs fit into the book, or UINT64_MAX if no limit is known.
-uint64_t count_payment_room(const service::LedgerService& book);
+uint64_t count_payment_room(const client::CommandBook& book);
 
 }  // namespace casbook::cli

@@ -52,7 +52,7 @@ Error refuse_sharded_files() {
 }
 
 ExitCode list_files(const FileArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
+  const auto book = open_book(arguments.book, common, client::Access::read, arguments.level);
   const auto entries =
       book ? files::FileRecords(**book).read_entries(files::FileRecords::kCatalog) : book.error();
   if (book && files::is_sharded(**book)) return refuse(common, refuse_sharded_files());
@@ -80,7 +80,7 @@ ExitCode list_files(const FileArguments& arguments, const Common& common) {
 
 // `entry_count` gets the number of entries under the file's tag.
 Result<files::RecordedFile> read_named_file(const FileArguments& arguments,
-                                            service::LedgerService& book, uint64_t& entry_count) {
+                                            client::CommandBook& book, uint64_t& entry_count) {
   if (files::is_sharded(book)) return refuse_sharded_files();
   const std::string& name = arguments.name;
   const std::string sender =
@@ -141,7 +141,7 @@ Json describe_order(const files::FileHeader& header, const files::PlannedRow& ro
 
 ExitCode show_file(const FileArguments& arguments, const Common& common) {
   enable_progress_bar();
-  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
+  const auto book = open_book(arguments.book, common, client::Access::read, arguments.level);
   uint64_t entry_count = 0;
   const auto file = book ? read_named_file(arguments, **book, entry_count) : book.error();
   if (!file) return refuse(common, file.error());
@@ -169,7 +169,7 @@ ExitCode show_file(const FileArguments& arguments, const Common& common) {
 Result<files::RecordedFile> finalise_rejections(const FileArguments& arguments,
                                                 const ApplyTarget& target, uint64_t& entry_count) {
   const auto turn = take_file_turn(target, PaymentIds::generated);
-  const auto book = turn ? target.observe(service::Access::write) : turn.error();
+  const auto book = turn ? target.observe(client::Access::write) : turn.error();
   auto file = book ? read_named_file(arguments, **book, entry_count) : book.error();
   if (!file) return file;
   files::mark_rejections(*file);
@@ -221,7 +221,7 @@ Result<files::RecordedFile> write_reports(const FileArguments& arguments, const 
   if (done && !arguments.rejects.empty()) done = rejects.open();
   const auto target =
       done ? ApplyTarget::open(arguments.book, common,
-                               wants_status ? service::Access::write : service::Access::read,
+                               wants_status ? client::Access::write : client::Access::read,
                                arguments.level)
            : done.error();
   done = target ? target->await_reads() : target.error();

@@ -8,7 +8,6 @@
 #include "cli/apply/apply_leader.h"
 #include "cli/job_guards.h"
 #include "cli/stop_signals.h"
-#include "client/service/reply_reader.h"
 #include "shared/output.h"
 
 namespace casbook::cli {
@@ -57,8 +56,6 @@ class RemoteTurn {
  public:
   RemoteTurn(client::GatewayUrl url, const ApplyTarget& target, const std::string& description)
       : client_(std::move(url), target.timeout(), true),
-        grant_timeout_(
-            std::min<std::chrono::milliseconds>(target.timeout(), std::chrono::minutes(1))),
         owner_(description + " " + std::to_string(base::random_word())) {}
 
   // NOLINTNEXTLINE(bugprone-exception-escape): as a kill, after which the lease expires
@@ -66,8 +63,9 @@ class RemoteTurn {
     renewer_ = {};
     // The lease counts each time that this owner has asked for it.
     for (int64_t left = INT64_MAX; token_ != Position{} && left > 0;) {
-      const auto reply = client_.call({{"CASBOOK.UNLOCK", name_, owner_}});
-      left = reply && reply->integer < left ? reply->integer : 0;
+      const auto reply = send(service::LockAction::unlock);
+      const int64_t* const count = reply ? std::get_if<int64_t>(&*reply) : nullptr;
+      left = count && *count < left ? *count : 0;
     }
   }
 
@@ -85,35 +83,33 @@ class RemoteTurn {
 
   Result<void> renew() {
     const std::lock_guard lock(mutex_);
-    const auto renewed = send("CASBOOK.RENEW");
+    const auto renewed = send(service::LockAction::renew);
     if (!renewed) return renewed.error();
-    return renewed->integer == 1 ? Result<void>() : Code::lease_missing;
+    const int64_t* const is_held = std::get_if<int64_t>(&*renewed);
+    return is_held && *is_held == 1 ? Result<void>() : Code::lease_missing;
   }
 
  private:
-  Result<client::RespValue> send(const char* command) {
-    return client_.call({{command, name_, owner_, "TTL", std::to_string(kTurnTtl.count())}});
+  // Until a grant is durable, a failover can undo it, and give its token to another run.
+  Result<service::LockRequest::Answer> send(service::LockAction action) {
+    const bool is_grant = action == service::LockAction::lock;
+    const service::LockRequest request{
+        .action = action, .key = name_, .owner = owner_, .ttl = kTurnTtl};
+    return client::read_answer<service::LockRequest::Answer>(client_.send(
+        {.bytes = service::encode_link_request(request),
+         .level = is_grant ? service::AskedLevel::best : service::AskedLevel::memory}));
   }
 
   Result<bool> try_take() {
-    const auto token = client::read_reply(send("CASBOOK.LOCK"), [](client::ReplyPart reply) {
-      return reply.is_nil() ? Position{} : reply.position();
-    });
-    if (!token) return token.error();
-    token_ = *token;
-    if (token_ == Position{}) return false;
-    // Until the grant is durable, a failover can undo it, and give its token to another run. As a
-    // search, the request ends with `undone` in that case, and is not repeated.
-    const auto kept = client_.call({.words = {"CASBOOK.WAIT", std::to_string(token_.value)},
-                                    .is_search = true,
-                                    .search_timeout = grant_timeout_});
-    if (!kept && kept.error().code != Code::undone) return kept.error();
-    return static_cast<bool>(kept);
+    const auto grant = send(service::LockAction::lock);
+    if (!grant) return grant.error();
+    const auto* const token = std::get_if<service::FencingToken>(&*grant);
+    if (token) token_ = token->position;
+    return token != nullptr;
   }
 
   std::mutex mutex_;
   client::GatewayClient client_;
-  const std::chrono::milliseconds grant_timeout_;
   const std::string name_{book::kMessageLease};
   const std::string owner_;
   Position token_;

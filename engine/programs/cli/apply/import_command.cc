@@ -47,8 +47,7 @@ struct ImportArguments {
   std::vector<std::string> accepted;
 };
 
-Result<files::Plan> plan_old_payments(const ImportArguments& arguments,
-                                      service::LedgerService& book) {
+Result<files::Plan> plan_old_payments(const ImportArguments& arguments, client::CommandBook& book) {
   if (arguments.payments.empty()) return files::Plan();
   files::PlanOptions options = arguments.options;
   options.file.columns.clear();
@@ -196,7 +195,7 @@ Result<Json> carry_out(const ImportArguments& arguments, const ApplyTarget& targ
                        const FileTurn& turn, const std::vector<service::NamedGuard>& guards,
                        const files::ImportPlan& plan, files::ImportRun& run) {
   const auto with_book = [&](auto step, const auto&... more) {
-    const auto book = target.observe(service::Access::write);
+    const auto book = target.observe(client::Access::write);
     return book ? (run.*step)(**book, more...) : book.error();
   };
   if (auto opened = with_book(&files::ImportRun::open_accounts); !opened) return opened.error();
@@ -218,9 +217,9 @@ Result<Json> carry_out(const ImportArguments& arguments, const ApplyTarget& targ
 
 ExitCode import_accounts(const ImportArguments& arguments, const Common& common) {
   const bool only_reads = arguments.only_checks || arguments.only_compares;
-  const auto target = ApplyTarget::open(arguments.book, common,
-                                        only_reads ? service::Access::read : service::Access::write,
-                                        arguments.level);
+  const auto target =
+      ApplyTarget::open(arguments.book, common,
+                        only_reads ? client::Access::read : client::Access::write, arguments.level);
   enable_progress_bar();
   auto read = target ? read_import_files(arguments, *target, common) : target.error();
   if (!read) return refuse(common, read.error());

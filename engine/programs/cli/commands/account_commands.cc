@@ -82,7 +82,7 @@ struct OpenArguments {
 };
 
 // Opens the accounts with one wait, lists those that are open, and reports the first failure.
-ExitCode open_and_list(service::LedgerService& book, std::span<const std::string> ids, size_t existing_count,
+ExitCode open_and_list(client::CommandBook& book, std::span<const std::string> ids, size_t existing_count,
                        const AccountOptions& options, const Common& common) {
   std::vector<AccountId> parsed;
   for (const std::string& id : ids) parsed.push_back(account_id(id));
@@ -91,13 +91,10 @@ ExitCode open_and_list(service::LedgerService& book, std::span<const std::string
   if (std::ranges::none_of(results, has_failed))
     std::ranges::move(book.open_accounts(std::span(parsed).subspan(existing_count), options),
                       std::back_inserter(results));
-  const auto level =
-      std::ranges::all_of(results, has_failed) ? std::string() : book.finish_changes();
-  if (!level) return refuse(common, level.error());
   bool has_opened = false;
   for (size_t i = 0; i < results.size(); ++i) {
     if (!results[i]) continue;
-    print_object({{"account", ids[i]}, {"ledger", options.ledger}, {"level", *level}}, common.json);
+    print_object({{"account", ids[i]}, {"ledger", options.ledger}, {"level", book.reached_level()}}, common.json);
     has_opened |= i >= existing_count;
   }
   const auto failure = std::ranges::find_if(results, has_failed);
@@ -117,9 +114,9 @@ ExitCode open_account(const OpenArguments& arguments, const Common& common) {
                         "MORE_ACCOUNTS: an ID in square brackets must be the first account. Open "
                         "each such account with its own command");
   ids.insert(ids.begin(), arguments.account);
-  const auto opened = open_book(arguments.book, common, service::Access::write, arguments.level);
+  const auto opened = open_book(arguments.book, common, client::Access::write, arguments.level);
   if (!opened) return refuse(common, opened.error());
-  service::LedgerService& book = **opened;
+  client::CommandBook& book = **opened;
   auto ledger = book.find_ledger(arguments.ledger);
   if (!ledger) return refuse(common, ledger.error());
   auto limits = service::parse_limits(arguments.limits, ledger->scale);
@@ -145,8 +142,8 @@ Json limit_json(std::optional<Amount> limit, uint32_t scale) {
   return limit ? Json(format_amount(*limit, scale)) : Json();
 }
 
-Json describe(const AccountInfo& info, const Balance& balance) {
-  Json object = balance_json({info.id.value.text(), info.ledger, info.scale}, balance);
+Json describe(const client::AccountView& info) {
+  Json object = balance_json(info);
   object["min_available"] = limit_json(info.limits.min_available, info.scale);
   object["max_available"] = limit_json(info.limits.max_available, info.scale);
   object["code"] = info.code;
@@ -156,18 +153,18 @@ Json describe(const AccountInfo& info, const Balance& balance) {
   return object;
 }
 
-ExitCode print_account(service::LedgerService& book, const AccountArguments& arguments, const Common& common,
+ExitCode print_account(client::CommandBook& book, const AccountArguments& arguments, const Common& common,
                        const Json& more = Json::object()) {
   const auto account = book.read_account(account_id(arguments.account));
   if (!account) return refuse(common, account.error());
-  Json object = describe(account->info, account->balance);
+  Json object = describe(*account);
   object.update(more);
   print_object(object, common.json);
   return ExitCode::done;
 }
 
 ExitCode show_account(const AccountArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
+  const auto book = open_book(arguments.book, common, client::Access::read, arguments.level);
   return book ? print_account(**book, arguments, common) : refuse(common, book.error());
 }
 
@@ -181,22 +178,20 @@ struct ChangeArguments : AccountArguments {
 };
 
 ExitCode change_account(const AccountArguments& arguments, const Common& common,
-                        const std::function<Result<AccountChange>(const AccountInfo&)>& plan) {
-  const auto opened = open_book(arguments.book, common, service::Access::write, arguments.level);
+                        const std::function<Result<AccountChange>(const client::AccountView&)>& plan) {
+  const auto opened = open_book(arguments.book, common, client::Access::write, arguments.level);
   if (!opened) return refuse(common, opened.error());
-  service::LedgerService& book = **opened;
+  client::CommandBook& book = **opened;
   const auto account = book.read_account(account_id(arguments.account));
   if (!account) return refuse(common, account.error());
-  const auto change = plan(account->info);
+  const auto change = plan(*account);
   if (!change) return refuse(common, change.error());
   client::ChangeAccount request{arguments.account, {}, change->code, change->frozen};
-  if (change->limits) request.bounds = service::bounds_of(*change->limits);
+  if (change->limits) request.bounds = client::bounds_of(*change->limits);
   // By name the request cannot be late, and the last of two changes wins.
   if (auto changed = book.change(request, book.local() ? nullptr : &*account); !changed)
     return refuse_about(common, changed.error(), "account", arguments.account);
-  const auto level = book.finish_changes();
-  if (!level) return refuse(common, level.error());
-  return print_account(book, arguments, common, {{"level", *level}});
+  return print_account(book, arguments, common, {{"level", book.reached_level()}});
 }
 
 ExitCode set_account(const ChangeArguments& arguments, const Common& common) {
@@ -205,7 +200,7 @@ ExitCode set_account(const ChangeArguments& arguments, const Common& common) {
     return refuse_usage(common, "--code: expected a number less than 2^32");
   if (!arguments.code && min.empty() && max.empty())
     return refuse_usage(common, "expected --min-available, --max-available or --code");
-  return change_account(arguments, common, [&](const AccountInfo& info) -> Result<AccountChange> {
+  return change_account(arguments, common, [&](const client::AccountView& info) -> Result<AccountChange> {
     auto limits = service::parse_limits(arguments.limits, info.scale, info.limits);
     if (!limits) return limits.error();
     AccountChange change{.code = arguments.code};
@@ -215,14 +210,14 @@ ExitCode set_account(const ChangeArguments& arguments, const Common& common) {
 }
 
 ExitCode freeze_account(const ChangeArguments& arguments, const Common& common) {
-  return change_account(arguments, common, [&](const AccountInfo& info) {
+  return change_account(arguments, common, [&](const client::AccountView& info) {
     return AccountChange{
         .frozen = static_cast<Frozen>(static_cast<int>(info.frozen) | arguments.sides())};
   });
 }
 
 ExitCode unfreeze_account(const ChangeArguments& arguments, const Common& common) {
-  return change_account(arguments, common, [&](const AccountInfo& info) {
+  return change_account(arguments, common, [&](const client::AccountView& info) {
     return AccountChange{
         .frozen = static_cast<Frozen>(static_cast<int>(info.frozen) & ~arguments.sides())};
   });
@@ -231,16 +226,14 @@ ExitCode unfreeze_account(const ChangeArguments& arguments, const Common& common
 // `result` is the field of the output that names the account.
 ExitCode close_or_reopen(const AccountArguments& arguments, const Common& common,
                          const client::AnyRequest& request, const char* result) {
-  const auto opened = open_book(arguments.book, common, service::Access::write, arguments.level);
+  const auto opened = open_book(arguments.book, common, client::Access::write, arguments.level);
   if (!opened) return refuse(common, opened.error());
-  service::LedgerService& book = **opened;
+  client::CommandBook& book = **opened;
   const auto changed = book.change(request, nullptr);
   if (!changed && changed.error().code == Code::account_missing)
     return refuse(common, changed.error());
   if (!changed) return refuse_about(common, changed.error(), "account", arguments.account);
-  const auto level = book.finish_changes();
-  if (!level) return refuse(common, level.error());
-  print_object({{result, arguments.account}, {"level", *level}}, common.json);
+  print_object({{result, arguments.account}, {"level", book.reached_level()}}, common.json);
   return ExitCode::done;
 }
 

@@ -32,20 +32,15 @@ constexpr CommandText kListAccountsText{
     "  casbook account list demo --from 2026-12-01 --to 2026-12-31"};
 
 struct AccountListArguments {
-  std::string book, ledger, prefix;
-  std::optional<uint64_t> code;
+  std::string book;
+  service::AccountFilter filter;
   service::RequestedMoment at;
   service::AskedPeriod period;
   service::LevelOptions level;
   bool as_sums = false, as_csv = false;
-
-  bool takes(const AccountInfo& info) const {
-    return (ledger.empty() || info.ledger == ledger) && (!code || info.code == *code) &&
-           info.id.value.text().starts_with(prefix);
-  }
 };
 
-void add_state(const AccountInfo& info, Json& object) {
+void add_state(const client::AccountView& info, Json& object) {
   object["code"] = info.code;
   object["closed"] = info.closed;
   object["frozen"] = frozen_json(info.frozen);
@@ -68,9 +63,9 @@ std::vector<Column> account_columns(const AccountListArguments& arguments) {
   return columns;
 }
 
-Json listed_account_json(const service::AccountReading& account, bool is_now, bool as_json) {
-  const AccountInfo& info = account.info;
-  Json object = balance_json({info.id.value.text(), info.ledger, info.scale}, account.balance);
+Json listed_account_json(const service::AccountDetails& account, bool is_now, bool as_json) {
+  const client::AccountView& info = account.view;
+  Json object = balance_json(info);
   const bool is_marked = info.closed || info.frozen != Frozen::no || info.code != 0;
   if (is_now && (is_marked || !as_json)) add_state(info, object);
   if (!as_json) object["min_available"] = format_limit(info.limits.min_available, info.scale);
@@ -86,17 +81,16 @@ void warn_if_not_ended(int64_t end_ms, const std::string& fact) {
 }
 
 ExitCode list_accounts(const AccountListArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
+  const auto book = open_book(arguments.book, common, client::Access::read, arguments.level);
   if (!book) return refuse(common, book.error());
-  if (!arguments.ledger.empty())
-    if (const auto ledger = (*book)->find_ledger(arguments.ledger); !ledger)
+  if (!arguments.filter.ledger.empty())
+    if (const auto ledger = (*book)->find_ledger(arguments.filter.ledger); !ledger)
       return refuse(common, ledger.error());
-  const auto takes = [&](const AccountInfo& info) { return arguments.takes(info); };
   const service::AskedPeriod& period = arguments.period;
   if (period.from_ms || period.to_ms) {
     warn_if_not_ended(period.to_ms.value_or(INT64_MAX), "the period has not ended");
     const auto printed = print_trial_balance(
-        **book, {period, takes, arguments.as_sums, common.json, arguments.as_csv});
+        **book, {period, arguments.filter, arguments.as_sums, common.json, arguments.as_csv});
     return printed ? ExitCode::done : refuse(common, printed.error());
   }
   warn_if_not_ended(arguments.at.before_ms.value_or(0), "--at is in the future");
@@ -108,19 +102,23 @@ ExitCode list_accounts(const AccountListArguments& arguments, const Common& comm
   };
   std::map<std::string, Totals> ledgers;
   std::optional<Table> table;
-  const auto begin = [&] {
-    table.emplace(account_columns(arguments), common.json, arguments.as_csv);
-  };
-  const auto add = [&](const service::AccountReading& account) {
+  const auto add = [&](const service::AccountDetails& account) {
     if (!arguments.as_sums)
       return table->add(listed_account_json(account, arguments.at.is_now(), common.json));
-    Totals& sum = ledgers[account.info.ledger];
-    sum = {sum.available + account.balance.available, sum.held + account.balance.held,
-           sum.accounts + 1, account.info.scale, account.balance.position};
+    const client::AccountView& view = account.view;
+    Totals& sum = ledgers[view.ledger];
+    sum = {sum.available + view.available, sum.held + view.held, sum.accounts + 1, view.scale,
+           view.position};
     return true;
   };
-  if (auto listed = (*book)->list_accounts({arguments.at, takes}, {begin, add}); !listed)
-    return refuse(common, listed.error());
+  auto listed = (*book)->expect_one_book("casbook account list");
+  if (listed)
+    listed = (*book)->read_pages(
+        service::ListAccounts{arguments.filter, arguments.at}, [&](const auto& page) {
+          if (!table) table.emplace(account_columns(arguments), common.json, arguments.as_csv);
+          return std::ranges::all_of(page.items, add);
+        });
+  if (!listed) return refuse(common, listed.error());
   for (const auto& [ledger, sum] : ledgers)
     table->add({{"ledger", ledger},
                 {"accounts", sum.accounts},
@@ -140,11 +138,11 @@ void add_account_list(Menu& menu, CLI::App& account_group) {
   CLI::Option* const at = add_moment(command, arguments->at);
   add_period(command, arguments->period, PeriodText::explained);
   at->excludes("--from")->excludes("--to");
-  command.add_option("--ledger", arguments->ledger, "List only accounts in this ledger")
+  command.add_option("--ledger", arguments->filter.ledger, "List only accounts in this ledger")
       ->type_name("LEDGER");
-  add_whole_number(command, "--code", arguments->code, "List only accounts with this code");
+  add_whole_number(command, "--code", arguments->filter.code, "List only accounts with this code");
   command
-      .add_option("--prefix", arguments->prefix,
+      .add_option("--prefix", arguments->filter.prefix,
                   "List only accounts whose ID starts with this text")
       ->type_name("TEXT");
   command.add_flag("--sum", arguments->as_sums,

@@ -29,12 +29,13 @@ struct BalanceArguments {
 };
 
 ExitCode show_balance(const BalanceArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
+  const auto book = open_book(arguments.book, common, client::Access::read, arguments.level);
   if (!book) return refuse(common, book.error());
-  const auto read = (*book)->read_balance(account_id(arguments.account), arguments.at);
+  const auto read = (*book)->ask(service::ReadBalance{arguments.account, arguments.at});
   if (!read) return refuse(common, read.error());
-  Json object = balance_json((*book)->names().of(read->account), read->balance);
-  if (read->staleness) object["stale_ms"] = read->staleness->count();
+  Json object = balance_json(read->view);
+  if (const Book* const local = (*book)->local(); local && arguments.level.is_memory && arguments.at.is_now())
+    if (const auto staleness = local->staleness()) object["stale_ms"] = staleness->count();
   print_object(object, common.json);
   return ExitCode::done;
 }
@@ -47,12 +48,12 @@ const std::vector<Column> kBalanceColumns = {{"account"},
                                              {"held", Align::right},
                                              {"position", Align::right}};
 
-Json balance_json(const service::Names::Known& account, const Balance& balance) {
+Json balance_json(const client::AccountView& account) {
   return {{"account", account.id},
           {"ledger", account.ledger},
-          {"available", format_amount(balance.available, account.scale)},
-          {"held", format_amount(balance.held, account.scale)},
-          {"position", std::to_string(balance.position.value)}};
+          {"available", format_amount(account.available, account.scale)},
+          {"held", format_amount(account.held, account.scale)},
+          {"position", std::to_string(account.position.value)}};
 }
 
 Json frozen_json(Frozen frozen) {

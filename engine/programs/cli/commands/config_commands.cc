@@ -89,8 +89,9 @@ ExitCode print_settings(const std::vector<Setting>& settings, const Common& comm
 }
 
 Result<Settings> observe_settings(const ConfigArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
-  return book ? (*book)->settings() : book.error();
+  const auto book = open_book(arguments.book, common, client::Access::read, arguments.level);
+  const auto single = book ? (*book)->expect_one_book("casbook config") : book.error();
+  return single ? (*book)->ask(service::InspectSettings{}) : single.error();
 }
 
 ExitCode show_settings(const ConfigArguments& arguments, const Common& common) {

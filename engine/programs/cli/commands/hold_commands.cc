@@ -3,7 +3,6 @@
 
 #include "cli/commands/paying.h"
 #include "cli/hold_json.h"
-#include "service/names.h"
 #include "shared/output.h"
 #include "support/time_text.h"
 
@@ -75,45 +74,53 @@ struct HoldArguments : PayArguments {
   bool as_csv = false, as_sums = false;
 };
 
+Result<service::HoldDetails> send_bare_void(client::CommandBook& book, const PaymentId& id) {
+  // The result is the hold, so a gateway's user who may not read it is refused before the change.
+  if (const auto before = book.find_hold(id);
+      !before && !book.local() && before.error().code != Code::hold_missing)
+    return before.error();
+  service::NamedRequest request(PaymentKind::hold_void, id);
+  request.account = book.find_payer(id);
+  const auto voided = book.submit({&request, 1}, false);
+  return voided ? book.find_hold(id) : voided.error();
+}
+
 ExitCode void_hold(const HoldArguments& arguments, const Common& common) {
   if (!arguments.id.empty()) return run_payment(kVoidForm, arguments, common);
-  const auto opened = open_book(arguments.book, common, service::Access::write, arguments.level);
+  const auto opened = open_book(arguments.book, common, client::Access::write, arguments.level);
   if (!opened) return refuse_unreached(common, opened.error());
-  service::LedgerService& book = **opened;
+  client::CommandBook& book = **opened;
   if (auto allowed = expect_void_outside_job(book, arguments.is_unguarded, "Add --id"); !allowed)
     return refuse(common, allowed.error());
   name_payer(book, arguments.related, arguments.payer);
-  const auto hold = book.void_hold(payment_id(arguments.related));
+  const auto hold = send_bare_void(book, payment_id(arguments.related));
   if (!hold) return refuse_at_level(common, book, hold.error());
-  service::Names names = book.names();
-  Json object = hold_json(*hold, names, common.json);
+  Json object = hold_json(hold->view, common.json);
   object["level"] = book.reached_level();
   print_object(object, common.json);
   return ExitCode::done;
 }
 
 ExitCode show_hold(const HoldArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
+  const auto book = open_book(arguments.book, common, client::Access::read, arguments.level);
   if (!book) return refuse(common, book.error());
   name_payer(**book, arguments.related, arguments.payer);
-  const auto hold = (*book)->hold(payment_id(arguments.related));
+  const auto hold = (*book)->find_hold(payment_id(arguments.related));
   if (!hold) return refuse(common, hold.error());
-  service::Names names = (*book)->names();
-  print_object(hold_json(*hold, names, common.json), common.json);
+  print_object(hold_json(hold->view, common.json), common.json);
   return ExitCode::done;
 }
 
-void print_held_sums(std::span<const HoldInfo> holds, service::Names& names, bool as_json,
-                     bool as_csv) {
+void print_held_sums(std::span<const client::HoldView> holds, bool as_json, bool as_csv) {
   struct Held {
     Sum amount = 0;
     uint64_t count = 0;
     uint32_t scale = 0;
   };
   std::map<std::string, Held> ledgers;
-  for (const HoldInfo& hold : holds) {
-    Held& held = ledgers[names.of(hold.account).ledger];
-    held = {held.amount + hold.held(), held.count + 1, names.of(hold.account).scale};
+  for (const client::HoldView& hold : holds) {
+    Held& held = ledgers[hold.ledger];
+    held = {held.amount + held_by(hold), held.count + 1, hold.scale};
   }
   Table table({{"ledger"}, {"holds", Align::right}, {"held", Align::right}}, as_json, as_csv);
   for (const auto& [ledger, held] : ledgers)
@@ -123,19 +130,18 @@ void print_held_sums(std::span<const HoldInfo> holds, service::Names& names, boo
 }
 
 ExitCode list_holds(const HoldArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
+  const auto book = open_book(arguments.book, common, client::Access::read, arguments.level);
   if (!book) return refuse(common, book.error());
-  std::optional<Account> account;
-  if (!arguments.account.empty()) {
-    const auto found = (*book)->find_account(account_id(arguments.account));
-    if (!found) return refuse(common, found.error());
-    account = *found;
-  }
-  const auto holds = (*book)->holds(account);
-  if (!holds) return refuse(common, holds.error());
-  service::Names names = (*book)->names();
+  std::vector<client::HoldView> holds;
+  auto read = (*book)->expect_one_book("casbook hold list");
+  if (read)
+    read = (*book)->read_pages(service::ListOpenHolds{arguments.account}, [&](auto& page) {
+      std::ranges::move(page.items, std::back_inserter(holds));
+      return true;
+    });
+  if (!read) return refuse(common, read.error());
   if (arguments.as_sums) {
-    print_held_sums(*holds, names, common.json, arguments.as_csv);
+    print_held_sums(holds, common.json, arguments.as_csv);
     return ExitCode::done;
   }
   Table table({{"hold"},
@@ -146,8 +152,8 @@ ExitCode list_holds(const HoldArguments& arguments, const Common& common) {
                {arguments.as_csv ? "remaining_seconds" : "remaining", Align::right},
                {"held", Align::right}},
               common.json, arguments.as_csv);
-  for (const HoldInfo& hold : *holds)
-    if (!table.add(hold_json(hold, names, common.json || arguments.as_csv))) break;
+  for (const client::HoldView& hold : holds)
+    if (!table.add(hold_json(hold, common.json || arguments.as_csv))) break;
   table.finish();
   return ExitCode::done;
 }

@@ -1,7 +1,8 @@
 // The requests that place, capture, change and void a hold, from the options of their commands.
 #include "base/error.h"
 #include "cli/commands/paying.h"
-#include "service/names.h"
+#include "cli/hold_json.h"
+#include "service/queries/payment_details.h"
 
 namespace casbook::cli {
 
@@ -9,33 +10,38 @@ namespace {
 
 // Returns the hold's account, and what a capture without an amount takes. For a retry, that is what
 // the first attempt has found. The book may have dropped the hold by then.
-Result<Posting> find_held(Draft& draft, bool takes_all = false) {
-  service::LedgerService& book = draft.book;
-  const auto hold = book.hold(draft.request.terms.related);
+Result<client::PostingView> find_held(Draft& draft, bool takes_all = false) {
+  client::CommandBook& book = draft.book;
+  const auto hold = book.find_hold(draft.request.terms.related);
   if (!hold && hold.error().code == Code::bad_argument) return hold.error();
   const auto earlier = book.lookup(draft.request.payment.id());
   if (earlier.is_unknown()) return earlier.error();
   const bool is_retry = earlier.is_found();
-  const auto first =
-      is_retry ? book.find_recent(draft.request.payment.id()) : Code::payment_missing;
-  draft.is_amount_guessed = takes_all && is_retry && !(first && first->payment.record_held);
-  if (first && first->payment.related == draft.request.terms.related) {
-    const PaymentInfo& made = first->payment;
-    if (made.executed && made.kind == PaymentKind::capture && made.hold.account != Account{})
-      return Posting{made.hold.account, Side::debit, -made.hold.held_change};
-    if (made.kind != PaymentKind::refund) return made.postings[0];
+  const auto first = is_retry ? book.inspect({.id = draft.request.id(), .is_recent = true})
+                              : Code::payment_missing;
+  draft.is_amount_guessed = takes_all && is_retry && !(first && first->payment.has_record());
+  if (first && service::restore_payment(first->payment).related == draft.request.terms.related) {
+    const client::PaymentView& made = first->payment.view;
+    if (const auto& step = first->payment.hold;
+        step && !made.refusal && made.kind == PaymentKind::capture)
+      return client::PostingView{Side::debit, step->account, step->ledger, step->scale,
+                                 -step->held_change};
+    if (made.kind != PaymentKind::refund && !made.postings.empty()) return made.postings[0];
   }
-  if (hold)
-    return Posting{hold->account, Side::debit, hold->held() > 0 ? hold->held() : hold->amount};
+  if (hold) {
+    const client::HoldView& view = hold->view;
+    return client::PostingView{Side::debit, view.account, view.ledger, view.scale,
+                               held_by(view) > 0 ? held_by(view) : view.amount};
+  }
   if (!is_retry) return hold.error();
-  const auto placed = book.find_payment({draft.request.terms.related});
+  const auto placed = book.inspect({draft.request.terms.related});
   if (api::Lookup(placed).is_unknown()) return placed.error();
-  if (!placed || !placed->payment.record_held) return hold.error();
-  return placed->payment.postings[0];
+  if (!placed || !placed->payment.has_record()) return hold.error();
+  return placed->payment.view.postings[0];
 }
 
 // Puts the debit of the held account, which is the sum of the credits, before those.
-Result<void> post_credits(Draft& draft, const service::Names::Known& payer,
+Result<void> post_credits(Draft& draft, const client::PostingView& payer,
                           const std::string& amount) {
   draft.ledger = payer.ledger;
   if (auto posted = draft.post_all(amount); !posted) return posted;
@@ -46,7 +52,7 @@ Result<void> post_credits(Draft& draft, const service::Names::Known& payer,
   Sum total = 0;
   for (const service::NamedPosting& posting : postings)
     total += *parse_posted_amount(service::decimal_of(posting.amount), payer.scale);
-  if (auto posted = draft.post(Side::debit, payer.id, format_sum(total, payer.scale)); !posted)
+  if (auto posted = draft.post(Side::debit, payer.account, format_sum(total, payer.scale)); !posted)
     return posted;
   std::rotate(postings.begin(), postings.end() - 1, postings.end());
   return {};
@@ -65,9 +71,8 @@ Result<void> complete_capture(Draft& draft) {
   const auto held = find_held(draft, takes_all);
   if (auto answered = draft.book.check_answered(); !answered) return answered;
   if (!held) return held.error();
-  const service::Names::Known payer = draft.book.names().of(held->account);
-  return post_credits(draft, payer,
-                      takes_all ? format_amount(held->amount, payer.scale) : arguments.amount);
+  return post_credits(draft, *held,
+                      takes_all ? format_amount(held->amount, held->scale) : arguments.amount);
 }
 
 Result<void> complete_change(Draft& draft) {
@@ -79,7 +84,7 @@ Result<void> complete_change(Draft& draft) {
   if (!draft.ledger.empty()) return draft.take_amount(draft.ledger);
   const auto held = find_held(draft);
   if (auto answered = draft.book.check_answered(); !answered) return answered;
-  return held ? draft.take_amount(draft.book.names().of(held->account).ledger) : held.error();
+  return held ? draft.take_amount(held->ledger) : held.error();
 }
 
 Result<void> complete_placing(Draft& draft) {

@@ -258,9 +258,9 @@ class NamedRecords {
 
   void show(const LogRecord& record, const daemon::FindAccount& find_account) {
     if (!names_) names_.emplace(find_account);
-    if (!csv_ && as_csv_) csv_.emplace(*names_, PaymentExport::Rows::all);
+    if (!csv_ && as_csv_) csv_.emplace(PaymentExport::Rows::all);
     if (!csv_) return print_record(record, find_account);
-    for (const PaymentInfo& payment : api::payments_of(record)) csv_->add(payment);
+    for (const PaymentInfo& payment : api::payments_of(record)) csv_->add(names_->describe(payment));
   }
 
  private:
@@ -282,7 +282,7 @@ class NamedRecords {
 
   bool as_json_;
   bool as_csv_;
-  std::optional<service::Names> names_;
+  std::optional<service::PaymentDescriber> names_;
   std::optional<PaymentExport> csv_;
 };
 
@@ -396,7 +396,7 @@ ExitCode list_lost_records(const JournalArguments& arguments, const Common& comm
   };
   if (const auto read = daemon::read_lost_records(**storage, **divergent, show); !read)
     return refuse(common, read.error());
-  std::string summary = "the list ends at position " + service::position_text(last) + ". Records by kind:";
+  std::string summary = "the list ends at position " + position_text(last) + ". Records by kind:";
   for (const auto& [kind, count] : counts) summary += " " + kind + "=" + std::to_string(count);
   print_error(summary);
   return ExitCode::done;

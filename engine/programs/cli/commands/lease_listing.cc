@@ -3,7 +3,6 @@
 
 #include "cli/commands/lease_commands.h"
 #include "cli/open_book.h"
-#include "client/service/remote_service.h"
 #include "shared/lease_holders.h"
 #include "support/time_text.h"
 
@@ -98,37 +97,30 @@ Json lease_json(const ListedHolder& holder, bool knows_waiters, bool as_json) {
           {"waiters_known", knows_waiters}};
 }
 
-// Returns false on a follower, because only the leader has the lines.
-Result<bool> knows_lease_waiters(service::LedgerService& book) {
-  if (const Book* const local = book.local()) {
-    const ClusterStatus cluster = local->activity().cluster;
-    return !cluster.clustered || cluster.leads;
-  }
-  const auto info = dynamic_cast<client::RemoteService&>(book).client().call({{"INFO"}});
-  if (!info) return info.error();
-  return !info->text.contains("\ncasbook_leads:0");
-}
-
-Result<std::vector<ListedHolder>> read_lease_rows(service::LedgerService& book, bool shows_stored) {
-  auto leases = book.leases();
-  if (!leases) return leases.error();
-  std::sort(leases->begin(), leases->end(), [](const LeaseInfo& one, const LeaseInfo& other) {
-    return std::tie(one.name, one.lease.token) < std::tie(other.name, other.lease.token);
-  });
+Result<std::vector<ListedHolder>> read_lease_rows(client::CommandBook& book, bool shows_stored,
+                                                  bool& knows_waiters) {
+  std::vector<LeaseInfo> leases;
+  auto read = book.expect_one_book("casbook lease list");
+  if (read)
+    read = book.read_pages(service::ListLeases{}, [&](service::LeasePage& page) {
+      knows_waiters = page.knows_waiters;
+      std::ranges::move(page.items, std::back_inserter(leases));
+      return true;
+    });
+  if (!read) return read.error();
   const std::string own_host = book.local() ? read_host_name() : "";
-  if (!shows_stored) return describe_holders(std::move(*leases), own_host);
+  if (!shows_stored) return describe_holders(std::move(leases), own_host);
   std::vector<ListedHolder> rows;
-  for (LeaseInfo& lease : *leases)
-    rows.push_back(describe_stored_lease(std::move(lease), own_host));
+  for (LeaseInfo& lease : leases) rows.push_back(describe_stored_lease(std::move(lease), own_host));
   return rows;
 }
 
 ExitCode list_leases(const ListLeasesArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
-  const auto rows = book ? read_lease_rows(**book, arguments.shows_stored) : book.error();
+  const auto book = open_book(arguments.book, common, client::Access::read, arguments.level);
+  bool knows_waiters = false;
+  const auto rows =
+      book ? read_lease_rows(**book, arguments.shows_stored, knows_waiters) : book.error();
   if (!rows) return refuse(common, rows.error());
-  const auto knows_waiters = knows_lease_waiters(**book);
-  if (!knows_waiters) return refuse(common, knows_waiters.error());
   Table table({{"name"},
                {"token", Align::right},
                {"owner_id", Align::right},
@@ -149,7 +141,7 @@ ExitCode list_leases(const ListLeasesArguments& arguments, const Common& common)
                {"database", Align::right, "0"}},
               common.json);
   for (const ListedHolder& holder : *rows)
-    if (!table.add(lease_json(holder, *knows_waiters, common.json))) break;
+    if (!table.add(lease_json(holder, knows_waiters, common.json))) break;
   table.finish();
   return ExitCode::done;
 }
@@ -170,7 +162,7 @@ ExitCode watch_lease(const LeaseArguments& arguments, const Common& common) {
   constexpr std::chrono::milliseconds kPause{10};  // an observer cannot be woken
   auto book = Book::observe(arguments.book, common.directory);
   if (!book) return refuse(common, book.error());
-  if (auto current = open_book(arguments.book, common, service::Access::read, arguments.level);
+  if (auto current = open_book(arguments.book, common, client::Access::read, arguments.level);
       !current)
     return refuse(common, current.error());
   Position token = arguments.token;

@@ -51,7 +51,7 @@ ExitCode open_ledger(const LedgerArguments& arguments, const Common& common) {
   const auto scale = static_cast<uint32_t>(std::min<uint64_t>(arguments.scale, UINT32_MAX));
   if (auto fits = expect_room_for(arguments.largest, scale); !fits)
     return refuse(common, fits.error());
-  const auto book = open_book(arguments.book, common, service::Access::write, arguments.level);
+  const auto book = open_book(arguments.book, common, client::Access::write, arguments.level);
   if (!book) return refuse(common, book.error());
   auto ledger = (*book)->change(client::OpenLedger{arguments.ledger, scale}, nullptr);
   if (!ledger) return refuse_about(common, ledger.error(), "ledger", arguments.ledger);
@@ -62,7 +62,7 @@ ExitCode open_ledger(const LedgerArguments& arguments, const Common& common) {
 }
 
 ExitCode list_ledgers(const LedgerArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
+  const auto book = open_book(arguments.book, common, client::Access::read, arguments.level);
   if (!book) return refuse(common, book.error());
   const std::vector<LedgerInfo> ledgers = (*book)->ledgers();
   if (auto reached = (*book)->await_reads(); !reached) return refuse(common, reached.error());

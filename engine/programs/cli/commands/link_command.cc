@@ -79,7 +79,7 @@ Result<const RequestForm*> parse_link_step(const std::string& step, PayArguments
 
 // `arguments` gets what the member says, and must outlive the draft.
 Result<Draft> make_link_draft(const LinkMember& member, PayArguments& arguments,
-                              service::LedgerService& book, std::span<const Draft> earlier) {
+                              client::CommandBook& book, std::span<const Draft> earlier) {
   if (member.is_row)
     if (auto parsed = parse_link_row(member.text, arguments); !parsed) return parsed.error();
   const auto form = member.is_row ? &kPayForm : parse_link_step(member.text, arguments);
@@ -90,7 +90,7 @@ Result<Draft> make_link_draft(const LinkMember& member, PayArguments& arguments,
 }
 
 ExitCode refuse_link(const Common& common, std::span<const Draft> drafts, Error error) {
-  service::LedgerService& book = drafts.front().book;
+  client::CommandBook& book = drafts.front().book;
   const auto index = std::exchange(error.payment, {});
   if (!index) return refuse_at_level(common, book, error);
   const Draft& refused = drafts[*index];
@@ -102,9 +102,9 @@ ExitCode pay_linked(const LinkArguments& arguments, const Common& common) {
   if (arguments.members.empty()) return refuse_usage(common, "--pay or --step is required");
   const auto guards = read_guards(arguments);
   if (!guards) return refuse(common, guards.error());
-  const auto opened = open_book(arguments.book, common, service::Access::write, arguments.level);
+  const auto opened = open_book(arguments.book, common, client::Access::write, arguments.level);
   if (!opened) return refuse_unreached(common, opened.error());
-  service::LedgerService& book = **opened;
+  client::CommandBook& book = **opened;
   std::deque<PayArguments> parsed;
   std::vector<Draft> drafts;
   for (const LinkMember& member : arguments.members) {

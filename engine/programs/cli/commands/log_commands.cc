@@ -70,7 +70,7 @@ class LogPrinter {
         follow_(arguments.follow),
         reads_undurable_(arguments.undurable),
         common_(common) {
-    if (arguments.as_csv) csv_.emplace(book, PaymentExport::Rows::all);
+    if (arguments.as_csv) csv_.emplace(PaymentExport::Rows::all);
   }
 
   ExitCode run() {
@@ -118,7 +118,7 @@ class LogPrinter {
 
   // False when nothing is to follow.
   bool put(const LogRecord& record) {
-    const auto add_row = [this](const PaymentInfo& payment) { return csv_->add(payment); };
+    const auto add_row = [this](const PaymentInfo& payment) { return csv_->add(names_.describe(payment)); };
     const bool is_open = csv_ ? std::ranges::all_of(api::payments_of(record), add_row)
                               : print(common_.json ? json_line(cli::record_json(record, names_))
                                                    : record_text(record, names_));
@@ -132,7 +132,7 @@ class LogPrinter {
   bool is_stopped(milliseconds pause) { return signals_.wait(pause) == StopSignals::Woken::stop; }
 
   const Book& book_;
-  service::Names names_;
+  service::PaymentDescriber names_;
   std::optional<PaymentExport> csv_;
   LogReader reader_;
   StopSignals signals_;
@@ -151,7 +151,7 @@ Result<void> expect_whole_log(const Book& book, const LogArguments& arguments, c
     return base::error_of(Code::overrun,
                           "the export would be incomplete. Export from the journal with casbook "
                           "payment search --csv, or pass a later --from");
-  const auto reader = open_book(arguments.book, common, service::Access::read, {.is_memory = arguments.undurable});
+  const auto reader = open_book(arguments.book, common, client::Access::read, {.is_memory = arguments.undurable});
   return reader ? Result<void>() : reader.error();
 }
 
@@ -172,31 +172,37 @@ struct HistoryArguments {
   bool as_csv = false;
 };
 
-Json history_json(const HistoryLine& line, Account account, service::Names& names) {
-  Json object = {{"account", names.of(account).id},
-                 {"ledger", names.of(account).ledger},
-                 {"position", std::to_string(line.payment.position.value)},
-                 {"time", format_time(line.payment.time_ms)},
-                 {"payment", line.payment.id.value.text()},
-                 {"change", names.amount(account, line.change)},
-                 {"available", names.amount(account, line.available_after)},
-                 {"code", line.payment.code},
-                 {"with", others_json(line.payment, account, names)}};
-  if (line.held_change != 0) object["held_change"] = names.amount(account, line.held_change);
+Json history_json(const service::AccountLine& line, const client::AccountView& account) {
+  const client::PaymentView& payment = line.payment.view;
+  Json object = {{"account", account.id},
+                 {"ledger", account.ledger},
+                 {"position", std::to_string(payment.position.value)},
+                 {"time", format_time(payment.time_ms)},
+                 {"payment", payment.id},
+                 {"change", format_amount(line.change, account.scale)},
+                 {"available", format_amount(line.available, account.scale)},
+                 {"code", payment.code},
+                 {"with", others_json(line.payment, account)}};
+  if (line.held_change != 0) object["held_change"] = format_amount(line.held_change, account.scale);
   add_particulars(line.payment, object);
   return object;
 }
 
 ExitCode print_history(const HistoryArguments& arguments, const Common& common) {
-  auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
+  auto book = open_book(arguments.book, common, client::Access::read, arguments.level);
   if (!book) return refuse(common, book.error());
-  auto account = (*book)->find_account(account_id(arguments.account));
-  if (!account) return refuse(common, account.error());
   constexpr uint64_t kDefaultLimit = 1000;
   const auto limit = static_cast<uint32_t>(std::min<uint64_t>(arguments.limit.value_or(kDefaultLimit), UINT32_MAX));
-  const auto history = (*book)->read_history(*account, arguments.from, limit);
-  if (!history) return refuse(common, history.error());
-  const std::vector<HistoryLine>& lines = *history;
+  client::AccountView account;
+  std::vector<service::AccountLine> lines;
+  for (service::ReadHistory request{arguments.account, limit, arguments.from}; request.cursor;) {
+    auto page = (*book)->ask(request);
+    if (!page) return refuse(common, page.error());
+    account = page->account;
+    std::ranges::move(page->items, std::back_inserter(lines));
+    request.cursor = lines.size() < limit ? page->next : std::nullopt;
+    request.count = limit - static_cast<uint32_t>(lines.size());
+  }
   Table table({{"position", Align::right},
                {"time"},
                {"payment"},
@@ -208,15 +214,14 @@ ExitCode print_history(const HistoryArguments& arguments, const Common& common) 
                {"reference", Align::left, ""},
                {"user", Align::left, ""}},
               common.json);
-  service::Names names = (*book)->names();
   std::optional<PaymentExport> csv;
-  if (arguments.as_csv) csv.emplace(names, PaymentExport::Rows::chosen);
-  for (const HistoryLine& line : lines)
-    if (!(csv ? csv->add(line.payment) : table.add(history_json(line, *account, names)))) break;
+  if (arguments.as_csv) csv.emplace(PaymentExport::Rows::chosen);
+  for (const service::AccountLine& line : lines)
+    if (!(csv ? csv->add(line.payment) : table.add(history_json(line, account)))) break;
   table.finish();
   if (lines.empty() || lines.size() < limit) return ExitCode::done;
   print_error("there may be more payments. Continue with --from " +
-              std::to_string(lines.back().payment.position.value + 1));
+              std::to_string(lines.back().payment.view.position.value + 1));
   return arguments.limit ? ExitCode::done : ExitCode::refused;
 }
 

@@ -2,7 +2,6 @@
 #include <algorithm>
 
 #include "api/payment_search.h"
-#include "api/retry_search.h"
 #include "base/error.h"
 #include "cli/commands/paying.h"
 
@@ -50,20 +49,21 @@ constexpr CommandText kRefundText{
 // A retry must reach the book even if the records of the refund and its original are gone.
 Result<std::string> find_refund_ledger(Draft& draft) {
   if (!draft.ledger.empty()) return draft.ledger;
-  service::LedgerService& book = draft.book;
+  client::CommandBook& book = draft.book;
   const service::NamedRequest& request = draft.request;
   if (const auto ledgers = book.ledgers(); ledgers.size() == 1) return ledgers[0].name;
   const auto earlier = book.lookup(request.id());
   if (earlier.is_unknown()) return earlier.error();
-  const auto has_record = [](const auto& found) { return found && found->payment.record_held; };
-  auto found = earlier.is_found() ? book.find_recent(request.id()) : Code::payment_missing;
+  const auto has_record = [](const auto& found) { return found && found->payment.has_record(); };
+  auto found = earlier.is_found() ? book.inspect({.id = request.id(), .is_recent = true})
+                                  : Code::payment_missing;
   if (earlier.is_absent() || (!has_record(found) && has_one_scale(book)))
-    found = api::find_order(book, {request.terms.related, request.original_at});
+    found = book.inspect_order({request.terms.related, request.original_at});
   if (auto answered = book.check_answered(); !answered) return answered.error();
-  if (has_record(found)) return book.names().of(found->payment.postings[0].account).ledger;
+  if (has_record(found)) return found->payment.view.postings[0].ledger;
   if (has_one_scale(book)) return book.ledgers()[0].name;
   if (!found) return found.error();
-  if (api::is_record_delayed(*found)) return *found->record_error;
+  if (api::is_record_delayed({.record_error = found->record_error})) return *found->record_error;
   if (earlier.is_absent())
     return base::error_of(Code::overrun,
                           found->record_error ? base::cause_of(*found->record_error) : "");

@@ -4,7 +4,7 @@
 #include "base/quote.h"
 #include "book/ids/retry_id.h"
 #include "cli/payment_json.h"
-#include "client/service/final_attempts.h"
+#include "service/queries/payment_details.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
@@ -13,13 +13,31 @@ namespace {
 
 std::string option_of(Side side) { return side == Side::debit ? "--debit" : "--credit"; }
 
-// Returns the payment id, and the account that was the cause.
+// Returns the account that was the cause of a refusal, or "". A gateway names only its posting.
+std::string find_refused_account(const Draft& draft, const Error& error) {
+  const service::NamedRequest& request = draft.request;
+  if (error.posting && *error.posting < request.postings.size())
+    return request.postings[*error.posting].spelling;
+  if (const Book* const local = draft.book.local())
+    return error.account ? service::PaymentDescriber(*local).find_party(*error.account).id : "";
+  if (!error.posting) return "";
+  if (request.terms.kind != PaymentKind::refund) {
+    const auto hold = draft.book.find_hold(request.terms.related);
+    return hold ? hold->view.account : "";
+  }
+  // A refund has the postings of its original that moved money, with the sides exchanged.
+  const auto original = draft.book.inspect({request.terms.related, request.original_at});
+  if (!original) return "";
+  uint32_t place = 0;
+  for (const client::PostingView& posting : original->payment.view.postings)
+    if (posting.amount != 0 && place++ == *error.posting) return posting.account;
+  return "";
+}
+
 Json subject_of(const Draft& draft, const Error& error) {
   Json subject = {{"id", draft.arguments.id}};
-  if (error.posting && *error.posting < draft.request.postings.size())
-    subject["account"] = draft.request.postings[*error.posting].spelling;
-  else if (error.account)
-    subject["account"] = draft.book.names().of(*error.account).id;
+  if (const std::string account = find_refused_account(draft, error); !account.empty())
+    subject["account"] = account;
   return subject;
 }
 
@@ -28,9 +46,9 @@ Json subject_of(const Draft& draft, const Error& error) {
 // payment with an account of another group is executed here.
 Result<LedgerInfo> find_posting_ledger(const Draft& draft, const AccountId& id,
                                        const Result<Account>& found) {
-  service::LedgerService& book = draft.book;
+  client::CommandBook& book = draft.book;
   if (!draft.ledger.empty()) return book.find_ledger(draft.ledger);
-  if (found) return book.find_ledger(book.names().of(*found).ledger);
+  if (found) return book.find_ledger_of(id);
   if (!book.may_exist_unseen(id)) return found.error();
   if (!draft.request.postings.empty()) return book.find_ledger(draft.request.postings[0].ledger);
   Error error = found.error();
@@ -42,8 +60,9 @@ Error name_ledgers(const Draft& draft, Error error) {
   if (error.code != Code::ledger_mismatch || draft.ledger.empty() || !error.posting) return error;
   error.detail = "the amount is in " + draft.ledger;
   if (draft.ledger != draft.arguments.ledger) error.detail += ", the ledger of the other account";
-  if (error.account)
-    error.detail += ", but this account is in " + draft.book.names().of(*error.account).ledger;
+  if (const auto id = AccountId::parse(find_refused_account(draft, error)))
+    if (const auto own = draft.book.find_ledger_of(*id))
+      error.detail += ", but this account is in " + own->name;
   return error;
 }
 
@@ -77,15 +96,37 @@ Result<Draft> complete_draft(const RequestForm& form, Draft draft) {
   return draft;
 }
 
+// Returns the postings of the request, with the balances that its record shows.
+Json describe_postings(const Draft& draft, const client::Paid& receipt,
+                       const service::PaymentDetails& made) {
+  Json list = Json::array();
+  for (const service::NamedPosting& named : draft.request.postings) {
+    const auto ledger = draft.book.find_ledger(named.ledger);
+    const uint32_t scale = ledger ? ledger->scale : 0;
+    const auto units = draft.request.parse_units(service::decimal_of(named.amount), scale);
+    client::PostingView posting{named.side, named.account.value.text(), named.ledger, scale,
+                                receipt.moved.value_or(units ? *units : 0)};
+    std::optional<Amount> available;
+    for (size_t i = 0; i < made.postings.size(); ++i) {
+      const auto id = AccountId::parse(made.view.postings[i].account);
+      if (!id || *id != named.account) continue;
+      posting.account = made.view.postings[i].account;
+      available = made.postings[i].available;
+    }
+    list.push_back(posting_json(posting, available));
+  }
+  return list;
+}
+
 }  // namespace
 
-bool has_one_scale(service::LedgerService& book) {
+bool has_one_scale(client::CommandBook& book) {
   const std::vector<LedgerInfo> ledgers = book.ledgers();
   return !ledgers.empty() &&
          std::ranges::count(ledgers, ledgers[0].scale, &LedgerInfo::scale) == std::ssize(ledgers);
 }
 
-ExitCode refuse_at_level(const Common& common, service::LedgerService& book, const Error& error,
+ExitCode refuse_at_level(const Common& common, client::CommandBook& book, const Error& error,
                          Json subject) {
   const bool is_judged = exit_code_of(error.code) == ExitCode::refused && error.position != 0 &&
                          error.code != Code::undone;
@@ -138,7 +179,7 @@ void add_payer_option(CLI::App& command, std::string& payer) {
          "Debited account, if several in a sharded deployment have used the ID");
 }
 
-void name_payer(service::LedgerService& book, const std::string& id, const std::string& payer) {
+void name_payer(client::CommandBook& book, const std::string& id, const std::string& payer) {
   if (!payer.empty()) book.name_payer(payment_id(id), account_id(payer));
 }
 
@@ -158,7 +199,7 @@ Result<void> Draft::post(Side side, const std::string& account, const std::strin
   const auto id = AccountId::parse(account);
   if (!id) return base::bad_argument(option_of(side) + ": " + id.error().detail);
   const auto found = book.find_account(*id);
-  if (!found && !service::is_missing_or_hidden(found.error())) return found.error();
+  if (!found && !client::is_missing_or_hidden(found.error())) return found.error();
   const auto posted_in = find_posting_ledger(*this, *id, found);
   if (!posted_in) return posted_in.error();
   if (const auto units = request.parse_units(amount, posted_in->scale); !units)
@@ -173,7 +214,7 @@ Result<void> Draft::post_all(const std::string& amount) {
   if (has_amount && ledger.empty() && !arguments.debits.empty() && !arguments.credits.empty())
     for (const std::string& name : {arguments.debits[0], arguments.credits[0]})
       if (const auto id = AccountId::parse(name); id && ledger.empty())
-        if (const auto found = book.find_account(*id)) ledger = book.names().of(*found).ledger;
+        if (const auto found = book.find_ledger_of(*id)) ledger = found->name;
   if (auto answered = book.check_answered(); !answered) return answered;
   for (const Side side : {Side::debit, Side::credit}) {
     const auto& texts = side == Side::debit ? arguments.debits : arguments.credits;
@@ -211,7 +252,7 @@ Result<void> Draft::take_amount(const Result<std::string>& in_ledger) {
 }
 
 ExitCode refuse_draft(const Common& common, const Draft& draft, const Error& error) {
-  service::LedgerService& book = draft.book;
+  client::CommandBook& book = draft.book;
   if (draft.is_amount_guessed && error.code == Code::payment_conflict)
     return refuse_payment(
         common,
@@ -229,7 +270,7 @@ ExitCode refuse_draft(const Common& common, const Draft& draft, const Error& err
 }
 
 Result<Draft> make_draft(const RequestForm& form, const PayArguments& arguments,
-                         service::LedgerService& book, std::span<const Draft> earlier) {
+                         client::CommandBook& book, std::span<const Draft> earlier) {
   PaymentId id;
   if (auto parsed = parse_id("payment id", arguments.id, id); !parsed) return parsed.error();
   Draft draft{arguments, book, service::NamedRequest(form.kind, id)};
@@ -252,7 +293,7 @@ Result<Draft> make_draft(const RequestForm& form, const PayArguments& arguments,
   const auto complete = [&] { return complete_draft(form, draft); };
   service::NamedRequest outline = draft.request;
   outline.account = find_named_payer(arguments);
-  return client::make_final(book, {&outline, 1}, complete(), complete);
+  return book.make_final({&outline, 1}, complete(), complete);
 }
 
 Result<void> guard_by_job(Draft& draft, bool is_unguarded) {
@@ -262,52 +303,36 @@ Result<void> guard_by_job(Draft& draft, bool is_unguarded) {
   return {};
 }
 
-Json describe_receipt(const Draft& draft, const Receipt& receipt, const std::string& level) {
+// The payment is made, so a record that cannot be read only leaves out some fields.
+Json describe_receipt(const Draft& draft, const client::Paid& receipt, const std::string& level) {
   const service::NamedRequest& request = draft.request;
-  const bool needs_record =
-      request.postings.empty() ||
-      (request.terms.kind == PaymentKind::capture && !service::format_flags(request.terms).empty());
-  const auto made = needs_record ? draft.book.find_payment({request.id()}) : Code::payment_missing;
-  const auto known =
-      made && request.postings.empty() ? postings_of(made->payment) : postings_of(request.payment);
-  std::vector<Posting> postings(known.begin(), known.end());
-  for (Posting& posting : postings) posting.amount = receipt.moved.value_or(posting.amount);
+  const auto found =
+      draft.book.inspect({.id = request.id(), .is_recent = !request.postings.empty()});
+  const service::PaymentDetails made = found ? found->payment : service::PaymentDetails{};
   Json object = {
       {"id", request.id().value.text()},      {"outcome", "executed"},
       {"replayed", receipt.replayed},         {"position", std::to_string(receipt.position.value)},
       {"time", format_time(receipt.time_ms)}, {"level", level}};
   if (!request.payment.reference().empty()) object["reference"] = request.payment.reference();
   if (request.is_balancing()) {
-    object["amount"] =
-        receipt.moved ? Json(format_amount(*receipt.moved, request.findings.scale)) : Json();
+    object["amount"] = receipt.moved ? Json(format_amount(*receipt.moved, receipt.scale)) : Json();
     if (!receipt.moved) return object;
   }
-  service::Names names = draft.book.names();
   object["postings"] =
-      postings_json(postings, receipt.balances_known ? receipt.available.data() : nullptr, names);
-  if (made && request.postings.empty()) name_remote_parties(made->payment, object["postings"]);
-  for (size_t i = 0; i < request.postings.size(); ++i) {
-    const service::NamedPosting& named = request.postings[i];
-    if (const auto ledger = draft.book.find_ledger(named.ledger);
-        ledger && !draft.book.find_account(named.account))
-      object["postings"][i] = {{"account", named.account.value.text()},
-                               {"side", side_name(named.side)},
-                               {"amount", format_amount(postings[i].amount, ledger->scale)},
-                               {"ledger", named.ledger}};
-  }
+      request.postings.empty() ? postings_json(made) : describe_postings(draft, receipt, made);
   if (request.terms.kind != PaymentKind::payment)
     object["kind"] = payment_kind_name(request.terms.kind);
   if (!draft.arguments.related.empty()) object["related"] = draft.arguments.related;
-  if (made) add_terms(made->payment, names, object);
+  if (!request.is_balancing()) add_terms(made, object);
   return object;
 }
 
 ExitCode run_payment(const RequestForm& form, const PayArguments& arguments, const Common& common) {
-  const auto opened = open_book(arguments.book, common, service::Access::write, arguments.level);
+  const auto opened = open_book(arguments.book, common, client::Access::write, arguments.level);
   if (!opened && opened.error().code == Code::level_unavailable)
     return refuse_unreached(common, opened.error(), {{"id", arguments.id}});
   if (!opened) return refuse_unreached(common, opened.error());
-  service::LedgerService& book = **opened;
+  client::CommandBook& book = **opened;
   auto draft = make_draft(form, arguments, book);
   if (!draft)
     return refuse_payment(

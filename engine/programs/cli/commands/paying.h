@@ -27,19 +27,19 @@ Result<std::vector<service::NamedGuard>> read_guards(const PayArguments& argumen
 void add_payment_options(CLI::App& command, PayArguments& arguments, PaymentKind kind);
 void add_payer_option(CLI::App& command, std::string& payer);
 // Tells the book whose ID that is, unless `payer` is empty.
-void name_payer(service::LedgerService& book, const std::string& id, const std::string& payer);
+void name_payer(client::CommandBook& book, const std::string& id, const std::string& payer);
 // Adds --debit or --credit, which may be repeated.
 CLI::Option* add_side(CLI::App& command, const char* name, std::vector<std::string>& postings,
                       const char* purpose);
 
 // Returns whether the book has ledgers, all with the same number of decimals.
-bool has_one_scale(service::LedgerService& book);
+bool has_one_scale(client::CommandBook& book);
 
 // A request that is being built from the command line.
 // NOLINTNEXTLINE(bugprone-exception-escape): moving a small_vector does not allocate
 struct Draft {
   const PayArguments& arguments;
-  service::LedgerService& book;
+  client::CommandBook& book;
   service::NamedRequest request;
   // The ledger of all postings, from --ledger or the accounts of --amount. It may be empty.
   std::string ledger = arguments.ledger;
@@ -68,15 +68,15 @@ extern const RequestForm kPayForm, kRefundForm;
 extern const RequestForm kPlaceForm, kCaptureForm, kChangeForm, kVoidForm;
 
 // Reports the error of a request that was sent, with the level of a refusal.
-ExitCode refuse_at_level(const Common& common, service::LedgerService& book, const Error& error,
+ExitCode refuse_at_level(const Common& common, client::CommandBook& book, const Error& error,
                          Json subject = Json::object());
 // Explains the refusal of a draft, and reports it like refuse_at_level().
 ExitCode refuse_draft(const Common& common, const Draft& draft, const Error& error);
 
 // `earlier` are the drafts before it in a linked list.
 Result<Draft> make_draft(const RequestForm& form, const PayArguments& arguments,
-                         service::LedgerService& book, std::span<const Draft> earlier = {});
-Json describe_receipt(const Draft& draft, const Receipt& receipt, const std::string& level);
+                         client::CommandBook& book, std::span<const Draft> earlier = {});
+Json describe_receipt(const Draft& draft, const client::Paid& receipt, const std::string& level);
 
 // Adds the guards of the job that this process is part of.
 Result<void> guard_by_job(Draft& draft, bool is_unguarded);

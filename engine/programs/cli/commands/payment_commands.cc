@@ -1,9 +1,6 @@
 // payment show, search, forget-refunds: payments that were made.
 #include <algorithm>
-#include <clocale>
-#include <cwctype>
 
-#include "base/visible_text.h"
 #include "cli/answers.h"
 #include "cli/book_options.h"
 #include "cli/commands/paying.h"
@@ -11,9 +8,8 @@
 #include "cli/open_book.h"
 #include "cli/payment_export.h"
 #include "cli/payment_json.h"
-#include "service/hold_history.h"
+#include "service/queries/payment_details.h"
 #include "support/time_text.h"
-#include "api/retry_search.h"
 
 namespace casbook::cli {
 
@@ -63,95 +59,94 @@ struct SearchArguments {
   bool as_csv = false, is_recent = false;
 };
 
-void add_refunded(const service::PaymentReport& report, service::Names& names, Json& object) {
-  const PaymentInfo& payment = report.found.payment;
-  if (!report.refunded) object["refunded"] = "unknown";
-  for (uint32_t i = 0; report.refunded && i < payment.posting_count; ++i)
-    if (const Amount refunded = (*report.refunded)[i]; refunded != 0)
-      object["postings"][i]["refunded"] = names.amount(payment.postings[i].account, refunded);
+void add_refunded(const service::InspectedPayment& found, Json& object) {
+  const auto& postings = found.payment.view.postings;
+  if (found.lacks_refunded) object["refunded"] = "unknown";
+  for (size_t i = 0; i < postings.size(); ++i)
+    if (const Amount refunded = postings[i].refunded.value_or(0); refunded != 0)
+      object["postings"][i]["refunded"] = format_amount(refunded, postings[i].scale);
+}
+
+// Returns the hold as its last step in the history has left it, if that has ended it.
+std::optional<client::HoldView> find_ended_hold(client::CommandBook& book, const client::PaymentView& placing) {
+  const PaymentId id = payment_id(placing.id);
+  std::optional<client::HoldView> ended;
+  const auto take = [&](const service::PaymentDetails& details) {
+    const PaymentInfo step = service::restore_payment(details);
+    const auto& hold = details.hold;
+    if (step.position <= placing.position || !hold || hold->account != placing.postings[0].account || book::hold_id_of(step) != id)
+      return true;
+    if (step.kind == PaymentKind::hold) return false;  // The ID names another hold from here on.
+    const HoldState state = book::hold_state_after(step);
+    if (state == HoldState::open) return true;
+    ended = {.id = placing.id, .account = hold->account, .ledger = hold->ledger, .scale = hold->scale, .state = state,
+             .amount = hold->amount, .captured = hold->captured, .ended_ms = step.time_ms, .ended = step.position};
+    return false;
+  };
+  // The payment is shown without the state if the history cannot be read.
+  if (book.expect_one_book("a search")) (void)book.read_items(service::SearchPayments{.id = placing.id}, take);
+  return ended;
 }
 
 // Without its record, only the table of holds can tell that a payment was a hold.
-void add_hold_state(service::LedgerService& book, const PaymentInfo& payment, bool may_search, bool as_json, Json& object) {
-  if (!payment.executed || (payment.record_held && payment.kind != PaymentKind::hold)) return;
-  PaymentInfo placing = payment;
-  placing.kind = PaymentKind::hold;
-  const auto hold = service::find_hold_of(book, placing, may_search && payment.record_held);
-  if (!hold && payment.record_held) object["hold_state"] = "unknown";
+void add_hold_state(client::CommandBook& book, const service::PaymentDetails& payment, bool may_search, bool as_json, Json& object) {
+  const client::PaymentView& placing = payment.view;
+  const auto id = PaymentId::parse(placing.id);
+  if (!id || placing.refusal || (payment.has_record() && placing.kind != PaymentKind::hold)) return;
+  std::optional<client::HoldView> hold;
+  // A hold that has come from another group keeps its time, but has another position.
+  if (const auto known = book.find_hold(*id); known && (known->view.placed == placing.position || known->view.placed_ms == placing.time_ms))
+    hold = known->view;
+  if (!hold && may_search && payment.has_record()) hold = find_ended_hold(book, placing);
+  if (!hold && payment.has_record()) object["hold_state"] = "unknown";
   if (!hold) return;
-  service::Names names = book.names();
-  const Json state = hold_json(*hold, names, as_json);
+  const Json state = hold_json(*hold, as_json);
   for (const char* field : {"state", "amount", "held", "captured", "remaining", "remaining_seconds", "ended", "ended_position"})
     if (state.contains(field)) object[std::string("hold_") + field] = state[field];
 }
 
 ExitCode show_payment(const SearchArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
+  const auto book = open_book(arguments.book, common, client::Access::read, arguments.level);
   if (!book) return refuse(common, book.error());
   name_payer(**book, arguments.id, arguments.account);
-const auto report = api::find_order({payment_id(arguments.id), arguments.at == Position{} ? std::nullopt : std::optional(arguments.at), arguments.is_recent},
-[&](const api::PaymentSelector& one) { return (*book)->report_payment(one); }, [](const service::PaymentReport& one) { return one.found.payment; });
-  if (!report) return refuse_about(common, report.error(), "payment ID", arguments.id);
-  const api::FoundPayment& found = report->found;
-  service::Names names = (*book)->names();
-  Json object = payment_json(found.payment, names);
-  if (found.payment.record_held)
-    add_refunded(*report, names, object);
+  const auto position = arguments.at == Position{} ? std::nullopt : std::optional(arguments.at);
+  const auto found = (*book)->inspect_order({payment_id(arguments.id), position, arguments.is_recent}, false);
+  if (!found) return refuse_about(common, found.error(), "payment ID", arguments.id);
+  Json object = payment_json(found->payment);
+  if (found->payment.has_record())
+    add_refunded(*found, object);
   else
-    object["record_missing"] = found.record_error ? message_of(*found.record_error) : "";
-  add_hold_state(**book, found.payment, !arguments.is_recent, common.json, object);
-  for (size_t i = 0; i < found.guards.size(); ++i) {
-    const auto& name = report->lease_names[i];
-    object["leases"].push_back({{"lease", name ? Json(*name) : Json()},
-                                {"token", std::to_string(found.guards[i].token.value)}});
-  }
+    object["record_missing"] = found->record_error ? message_of(*found->record_error) : "";
+  add_hold_state(**book, found->payment, !arguments.is_recent, common.json, object);
+  for (const client::Fence& guard : found->guards)
+    object["leases"].push_back({{"lease", guard.lease.empty() ? Json() : Json(guard.lease)},
+                                {"token", std::to_string(guard.token.value)}});
   print_object(object, common.json);
   return ExitCode::done;
 }
 
-std::u32string fold_case(std::string_view text) {
-  static const auto unicode = newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
-  std::u32string folded;
-  while (!text.empty()) {
-    const base::Character next = base::first_character(text);
-    const wint_t code = next.bytes ? next.code : static_cast<unsigned char>(text[0]);
-    folded += static_cast<char32_t>(unicode ? towlower_l(code, unicode) : std::towlower(code));
-    text.remove_prefix(std::max<size_t>(next.bytes, 1));
-  }
-  return folded;
-}
-
 ExitCode search_payments(const SearchArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
+  const auto book = open_book(arguments.book, common, client::Access::read, arguments.level);
   if (!book) return refuse(common, book.error());
-  service::PaymentQuery query{arguments.period};
-  if (!arguments.id.empty()) query.id = payment_id(arguments.id);
-  if (!arguments.account.empty()) query.account = account_id(arguments.account);
-  const std::u32string reference = fold_case(arguments.reference);
-  service::Names names = (*book)->names();
+  if (auto single = (*book)->expect_one_book("casbook payment search"); !single) return refuse(common, single.error());
+  const service::SearchPayments request{arguments.period, arguments.id, arguments.account, arguments.reference, arguments.code, arguments.as_csv};
+  const bool is_filtered = request.code || !request.id.empty() || !request.account.empty() || !request.reference.empty();
   std::optional<PaymentExport> csv;
   bool has_begun = false;
-  const auto begin = [&] {
-    has_begun = true;
-    const bool is_filtered = arguments.code || query.id || query.account || !reference.empty();
-    if (arguments.as_csv)
-      csv.emplace(names, is_filtered ? PaymentExport::Rows::chosen : PaymentExport::Rows::all);
-  };
   Table table({{"position", Align::right}, {"time"}, {"id"}, {"kind"}, {"postings"}, {"reference"}, {"user", Align::left, ""}, {"ordered_at", Align::left, ""}},
               common.json);
-  const auto put = [&](const PaymentInfo& payment) {
-    if (arguments.code.value_or(payment.code) != payment.code) return true;
-    if (!reference.empty() && fold_case(payment.reference()).find(reference) == reference.npos) return true;
+  const auto put = [&](const service::PaymentDetails& payment) {
     if (csv) return csv->add(payment);
-    Json object = payment_json(payment, names);
-    object["kind"] = payment_kind_name(payment.kind);
-    if (!common.json) object["postings"] = postings_text(payment, names);
+    Json object = payment_json(payment);
+    object["kind"] = payment_kind_name(payment.view.kind);
+    if (!common.json) object["postings"] = postings_text(payment.view);
     return table.add(object);
   };
-  const auto note_refusal = [&](const PaymentInfo& refusal) {
-    if (csv) csv->add(refusal);
-  };
-  const auto read = (*book)->search_payments(query, {begin, put, note_refusal});
+  const auto read = (*book)->read_pages(request, [&](const auto& page) {
+    if (!std::exchange(has_begun, true) && arguments.as_csv)
+      csv.emplace(is_filtered ? PaymentExport::Rows::chosen : PaymentExport::Rows::all);
+    return std::ranges::all_of(page.items, put);
+  });
   if (has_begun) table.finish();
   return read ? ExitCode::done : refuse(common, read.error());
 }

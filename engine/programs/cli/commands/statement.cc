@@ -47,33 +47,32 @@ std::vector<Column> statement_columns(bool as_csv) {
 
 class StatementPrinter {
  public:
-  StatementPrinter(service::Names names, const AccountBalance& opening, bool as_json, bool as_csv)
-      : names_(std::move(names)),
-        account_(names_.of(opening.account)),
+  StatementPrinter(const client::AccountView& opening, bool as_json, bool as_csv)
+      : account_(opening),
         table_(statement_columns(as_csv), as_json, as_csv),
-        now_(opening) {}
+        now_{{}, opening.available, opening.held} {}
 
   void open(std::optional<int64_t> time_ms) { table_.add(describe("opening", time_ms)); }
 
-  bool add(const history::Movement& movement) {
-    const LogRecord& record = movement.record;
+  bool add(const service::AccountMovement& movement) {
     count_money_under_way(movement);
+    const AccountBalance after{{}, movement.available, movement.held};
+    if (!movement.is_list)
+      return add_line(movement, movement.lines.empty() ? nullptr : &movement.lines[0].payment,
+                      after);
     bool is_read = true;
-    for (const PaymentInfo& payment : record.linked)
-      if (const auto line = book::line_of(payment, now_.account.index))
-        is_read =
-            add_line(record, payment,
-                     {now_.account, now_.available + line->change, now_.held + line->held_change});
+    for (const service::AccountLine& line : movement.lines)
+      is_read = add_line(movement, &line.payment,
+                         {{}, now_.available + line.change, now_.held + line.held_change});
     // The recorded balance is authoritative, so add a line if the earlier lines do not reach it.
-    const bool is_told = !record.linked.empty() && now_.available == movement.after.available &&
-                         now_.held == movement.after.held;
-    return is_told ? is_read : add_line(record, record.payment, movement.after);
+    const bool is_told = now_.available == after.available && now_.held == after.held;
+    return is_told ? is_read : add_line(movement, nullptr, after);
   }
 
   // Takes over what is held at the end of the period, unless later payments have intervened.
-  void settle(const Balance& end) {
+  void settle(const client::AccountView& end) {
     if (Sum{end.available} + end.held == Sum{now_.available} + now_.held)
-      now_ = {now_.account, end.available, end.held};
+      now_ = {{}, end.available, end.held};
   }
 
   void close(std::optional<int64_t> time_ms) {
@@ -87,14 +86,10 @@ class StatementPrinter {
 
  private:
   // Money that is on its way to another group is held, but has no line of its own.
-  void count_money_under_way(const history::Movement& movement) {
-    const LogRecord& record = movement.record;
-    const auto payments =
-        record.payment.record_held ? std::span(&record.payment, 1) : std::span(record.linked);
-    Sum held = movement.after.held;
-    for (const PaymentInfo& payment : payments)
-      held -= book::held_change_of(payment, now_.account.index);
-    if (payments.empty() || held == now_.held) return;
+  void count_money_under_way(const service::AccountMovement& movement) {
+    Sum held = movement.held;
+    for (const service::AccountLine& line : movement.lines) held -= line.held_change;
+    if (movement.lines.empty() || held == now_.held) return;
     now_.available = static_cast<Amount>(Sum{now_.available} + now_.held - held);
     now_.held = static_cast<Amount>(held);
   }
@@ -109,28 +104,27 @@ class StatementPrinter {
             {"held", format_amount(now_.held, account_.scale)}};
   }
 
-  bool add_line(const LogRecord& record, const PaymentInfo& payment, const AccountBalance& after) {
+  bool add_line(const service::AccountMovement& record, const service::PaymentDetails* payment,
+                const AccountBalance& after) {
     const Sum amount = Sum{after.available} + after.held - now_.available - now_.held;
     const AccountBalance before = std::exchange(now_, after);
     ++lines_;
     (amount < 0 ? debits_ : credits_) += amount < 0 ? -amount : amount;
-    Json line =
-        describe(payment.record_held ? "payment" : record_kind_name(record.kind), record.time_ms);
+    Json line = describe(payment ? "payment" : record_kind_name(record.kind), record.time_ms);
     line["amount"] = format_sum(amount, account_.scale);
     line["change"] = format_sum(Sum{after.available} - before.available, account_.scale);
     line["held_change"] = format_amount(after.held - before.held, account_.scale);
     line["position"] = std::to_string(record.position.value);
-    if (payment.record_held) {
-      line["payment"] = payment.id.value.text();
-      line["code"] = payment.code;
-      line["with"] = others_json(payment, now_.account, names_);
-      add_particulars(payment, line);
+    if (payment) {
+      line["payment"] = payment->view.id;
+      line["code"] = payment->view.code;
+      line["with"] = others_json(*payment, account_);
+      add_particulars(*payment, line);
     }
     return table_.add(line);
   }
 
-  service::Names names_;
-  const service::Names::Known account_;
+  const client::AccountView account_;
   Table table_;
   AccountBalance now_;
   uint64_t lines_ = 0;
@@ -138,28 +132,29 @@ class StatementPrinter {
 };
 
 ExitCode print_statement(const StatementArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
+  const auto book = open_book(arguments.book, common, client::Access::read, arguments.level);
   if (!book) return refuse(common, book.error());
   std::optional<StatementPrinter> printer;
-  const auto begin = [&](const AccountBalance& opening) {
-    printer.emplace((*book)->names(), opening, common.json, arguments.as_csv);
-    printer->open(arguments.period.from_ms);
+  const auto add = [&](const service::MovementPage& page) {
+    if (!printer)
+      printer.emplace(page.opening, common.json, arguments.as_csv).open(arguments.period.from_ms);
+    return std::ranges::all_of(page.items,
+                               [&](const auto& movement) { return printer->add(movement); });
   };
-  const auto add = [&](const history::Movement& movement) { return printer->add(movement); };
-  const AccountId id = account_id(arguments.account);
-  auto read = (*book)->read_statement(id, arguments.period, {begin, add});
+  const std::string& id = arguments.account;
+  auto read = (*book)->read_pages(service::ReadMovements{id, arguments.period}, add);
   // A gap from before the account was opened takes nothing from its statement.
   if (!read && read.error().code == Code::past_missing && !printer && !arguments.period.from_ms &&
       !(*book)->is_sharded())
-    if (const auto account = (*book)->read_account(id))
-      if ((*book)->read_statement(id, {account->info.opened_ms, arguments.period.to_ms},
-                                  {begin, add}))
+    if (const auto account = (*book)->read_account(account_id(id)))
+      if ((*book)->read_pages(
+              service::ReadMovements{id, {account->opened_ms, arguments.period.to_ms}}, add))
         read = {};
   if (!read) return refuse(common, read.error());
   // A payment to another group may have begun or ended since the last line.
   if ((*book)->is_sharded()) {
-    const auto end = (*book)->read_balance(id, {{}, arguments.period.to_ms});
-    if (end) printer->settle(end->balance);
+    const auto end = (*book)->ask(service::ReadBalance{id, {{}, arguments.period.to_ms}});
+    if (end) printer->settle(end->view);
     if (!end && end.error().code != Code::account_missing) return refuse(common, end.error());
   }
   printer->close(arguments.period.to_ms);

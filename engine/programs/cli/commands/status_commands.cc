@@ -11,7 +11,7 @@
 #include "cli/host_status.h"
 #include "cli/trouble_json.h"
 #include "log/growth.h"
-#include "service/names.h"
+#include "cli/record_json.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
@@ -139,7 +139,7 @@ std::string payment_time_text(const BookStatus& status) {
 
 std::string checkpoint_text(const JournalStatus& journal) {
   if (journal.checkpoint_ms == 0) return "none yet";
-  return service::position_text(journal.checkpoint) + ", " + format_time(journal.checkpoint_ms) + ", " +
+  return position_text(journal.checkpoint) + ", " + format_time(journal.checkpoint_ms) + ", " +
          std::to_string(journal.checkpoint_bytes >> 20) + " MiB in " +
          in_words(journal.checkpoint_took);
 }
@@ -152,7 +152,7 @@ void add_journal_for_people(const JournalStatus& journal, Json& object) {
   object["journal"] = journal.state + (journal.error.empty() ? "" : ": " + journal.error) + ", " +
                       journal.directory;
   object["durable"] =
-      service::position_text(journal.durable) + ", " + std::to_string(journal.lag) + " records behind";
+      position_text(journal.durable) + ", " + std::to_string(journal.lag) + " records behind";
   object["sync"] = "p50 " + std::to_string(journal.sync_p50_us) + " us, p99 " +
                    std::to_string(journal.sync_p99_us) + " us, max " +
                    std::to_string(journal.sync_max_us) + " us";
@@ -178,7 +178,7 @@ Json status_for_people(const BookStatus& status) {
       {"book", status.name},
       {"path", size_text(status)},
       {"open", status.quarantined ? Json("no: quarantined") : Json(status.open)},
-      {"position", service::position_text(status.position)},
+      {"position", position_text(status.position)},
       {"accounts", of_at_most(status.accounts, status.accounts_max)},
       {"ledgers", of_at_most(status.ledgers, status.ledgers_max)},
       {"holds", std::to_string(status.holds_open) +
@@ -222,7 +222,7 @@ void add_incarnations(const std::vector<Incarnation>& all, bool is_json, Json& o
   const Incarnation& current = all.back();
   std::string text = base::format_incarnation(current.id);
   if (!is_json && all.size() > 1)
-    text += ", restored " + format_time(current.began_ms) + " to " + service::position_text(current.after);
+    text += ", restored " + format_time(current.began_ms) + " to " + position_text(current.after);
   object["incarnation"] = text;
   if (!is_json) return;
   object["ancestors"] = Json::array();

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/quote.h"
+#include "service/history/history_query.h"
 #include "shared/output.h"
 
 namespace casbook::cli {
@@ -24,7 +25,7 @@ struct Turnover {
 
 class TrialBalance {
  public:
-  TrialBalance(service::LedgerService& book, const TrialBalanceQuery& query)
+  TrialBalance(client::CommandBook& book, const TrialBalanceQuery& query)
       : book_(book), query_(query) {}
 
   // The balances and the payments are read separately, so each proves the other.
@@ -37,14 +38,20 @@ class TrialBalance {
     auto done = service::check_period(query_.period);
     if (done && is_start_settled) done = read_balances(*from_ms, &Turnover::opening);
     if (done) done = read_balances(to_ms.value_or(kEndOfTimeMs), &Turnover::closing);
-    const auto add = [&](const PaymentInfo& payment) {
-      if (payment.position.lsn() > closed_.lsn()) return false;
-      add_payment(payment);
+    const auto add = [this](const service::Turnover& sums) {
+      const auto join = [](const auto& words) {
+        return Sum{words[1] & INT64_MAX} << 64 | words[0];
+      };
+      const auto place = places_.find(sums.account);
+      if (place == places_.end()) return true;
+      lines_[place->second].debits += join(sums.debits);
+      lines_[place->second].credits += join(sums.credits);
       return true;
     };
-    if (done) done = book_.search_payments({query_.period}, {[] {}, add, {}});
+    if (done)
+      done = book_.read_items(service::SumTurnover{query_.filter, query_.period, closed_}, add);
     if (!done) return done;
-    for (auto& [index, line] : lines_) {
+    for (Turnover& line : lines_) {
       const Sum opening = line.closing - line.credits + line.debits;
       if (is_start_settled && line.opening != opening)
         return base::error_of(Code::damaged, "the payments of the account " +
@@ -66,7 +73,7 @@ class TrialBalance {
                  {"position", Align::right}},
                 query_.as_json, query_.as_csv);
     std::map<std::string, Turnover> totals;
-    for (const auto& [index, line] : lines_) {
+    for (const Turnover& line : lines_) {
       if (!query_.only_totals && !table.add(describe("account", line))) return;
       Turnover& total =
           totals.try_emplace(line.ledger, Turnover{"", line.ledger, line.scale}).first->second;
@@ -80,30 +87,15 @@ class TrialBalance {
 
  private:
   Result<void> read_balances(int64_t before_ms, Sum Turnover::* balance) {
-    const auto add = [&](const service::AccountReading& account) {
-      const AccountInfo& info = account.info;
-      Turnover& line = lines_[info.account.index];
-      line.account = info.id.value.text();
-      line.ledger = info.ledger;
-      line.scale = info.scale;
-      line.*balance = Sum{account.balance.available} + account.balance.held;
-      closed_ = account.balance.position;
+    const auto add = [&](const service::AccountDetails& account) {
+      const client::AccountView& view = account.view;
+      const auto [place, is_new] = places_.try_emplace(view.id, lines_.size());
+      if (is_new) lines_.push_back({view.id, view.ledger, view.scale});
+      lines_[place->second].*balance = Sum{view.available} + view.held;
+      closed_ = view.position;
       return true;
     };
-    return book_.list_accounts({{{}, before_ms}, query_.takes}, {[] {}, add});
-  }
-
-  void add_payment(const PaymentInfo& payment) {
-    if (!book::is_transfer(payment.kind)) return;
-    const auto postings = book::postings_of(payment);
-    for (size_t i = 0; i < postings.size(); ++i) {
-      const uint32_t index = postings[i].account.index;
-      const auto is_same = [index](const Posting& other) { return other.account.index == index; };
-      const auto line = lines_.find(index);
-      if (line == lines_.end() || std::ranges::any_of(postings.first(i), is_same)) continue;
-      const Sum net = book::net_of(postings, index);
-      (net < 0 ? line->second.debits : line->second.credits) += net < 0 ? -net : net;
-    }
+    return book_.read_items(service::ListAccounts{query_.filter, {{}, before_ms}}, add);
   }
 
   Json describe(const char* kind, const Turnover& line) const {
@@ -118,15 +110,16 @@ class TrialBalance {
     return object;
   }
 
-  service::LedgerService& book_;
+  client::CommandBook& book_;
   const TrialBalanceQuery& query_;
-  std::map<uint32_t, Turnover> lines_;  // by the account's index
+  std::vector<Turnover> lines_;  // in the order in which the accounts were opened
+  std::unordered_map<std::string, size_t> places_;
   Position closed_;
 };
 
 }  // namespace
 
-Result<void> print_trial_balance(service::LedgerService& book, const TrialBalanceQuery& query) {
+Result<void> print_trial_balance(client::CommandBook& book, const TrialBalanceQuery& query) {
   if (book.is_sharded())
     return base::bad_argument("--from and --to do not work with a sharded book");
   TrialBalance balance(book, query);

@@ -10,10 +10,6 @@ namespace casbook::gateway {
 
 namespace {
 
-Result<void> begin_reading_book(Query& query, Right right, std::span<const Option<Query>> options) {
-  return begin_reading_here(query, 1, options, query.call.user().expect(right));
-}
-
 // Returns the ledgers in which the user has one of the rights over some account, with their scales.
 auto list_ledgers(const Call& call, std::initializer_list<Right> rights) {
   decltype(service::BookFacts::scales) scales;
@@ -26,8 +22,10 @@ auto list_ledgers(const Call& call, std::initializer_list<Right> rights) {
 
 Result<void> run_ledgers(Call& call) {
   Query query{call};
-  if (auto begun = begin_reading_book(query, Right::read, level_options_and()); !begun)
-    return begun;
+  auto begun = parse_options(call.words.subspan(1), level_options_and(), query);
+  if (begun) begun = call.user().expect(Right::read);
+  if (begun) begun = call.enter_to_read({});
+  if (!begun) return begun;
   const auto ledgers = list_ledgers(call, {Right::read});
   call.reply.map(static_cast<uint32_t>(ledgers.size()));
   for (const auto& [name, scale] : ledgers) call.reply.text(name).integer(scale);

@@ -1,18 +1,17 @@
-// CASBOOK.HOLDINFO, .HOLDS and .ALLHOLDS.
+// CASBOOK.HOLDINFO and .HOLDS.
 #include "book/pay/money_rules.h"
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/handlers.h"
 #include "gateway/commands/query.h"
 #include "gateway/payments/lookups.h"
-#include "service/requests/hold_page.h"
 #include "service/requests/validation.h"
 
 namespace casbook::gateway {
 
 namespace {
 
-void write_hold(Reply& reply, const client::HoldView& hold, uint32_t more = 0) {
-  reply.map(12 + more);
+void write_hold(Reply& reply, const client::HoldView& hold) {
+  reply.map(12);
   reply.text("id").text(hold.id);
   reply.text("state").text(hold_state_name(hold.state));
   reply.text("account").text(hold.account);
@@ -27,60 +26,15 @@ void write_hold(Reply& reply, const client::HoldView& hold, uint32_t more = 0) {
   reply.text("ended_position").position(hold.ended);
 }
 
-Result<void> take_here(Query& into, Words) {
-  into.is_here = true;
-  return {};
-}
-
 Result<void> run_hold_info(Call& call) {
-  static constexpr auto kOptions =
-      read_options_and(kAccountOption<Query>, Option<Query>{"here", 0, take_here});
+  static constexpr auto kOptions = read_options_and(kAccountOption<Query>);
   Query query{call};
   PaymentId id;
   if (auto parsed = parse_id("hold", call.words[1], id); !parsed) return parsed;
   if (auto parsed = parse_options(call.words.subspan(2), kOptions, query); !parsed) return parsed;
   const auto hold = read(query, client::ReadHold{std::string(call.words[1]), query.payer()});
   if (!hold) return hold.error();
-  // The hash would let another user try out the indexes of accounts.
-  const bool shows_content = query.is_here && call.user().has_everywhere(Right::read);
-  write_hold(call.reply, *hold, shows_content);
-  if (!shows_content) return {};
-  const api::Core& core = call.file->core();
-  const auto cell = book::HoldTable(core.store, core.tables).recall_hold(id, call.slot);
-  if (!cell) return cell.error();
-  return answered(
-      call.reply.text("content").text(std::to_string(book::answer_of_hold(*cell).content)));
-}
-
-// Reads all open holds of the account or the book, so it runs as a job.
-Result<service::HoldPage> read_hold_page(const Book& book, const User& user,
-                                         std::optional<Account> account, Position after,
-                                         uint32_t count) {
-  auto holds = book.holds(account);
-  if (!holds) return holds.error();
-  // Writing the reply fails for an account that cannot be read.
-  if (!account && !user.has_everywhere(Right::read))
-    std::erase_if(*holds, [&](const HoldInfo& hold) {
-      const auto info = book.account_info(hold.account);
-      return info && !user.has_over_account(Right::read, info->ledger, info->id);
-    });
-  return service::cut_hold_page(std::move(*holds), after, count);
-}
-
-Result<void> answer_hold_page(const Query& query, std::optional<Account> of) {
-  Call& call = query.call;
-  const auto page = call.offload(call.service.ring_jobs, std::to_string(call.service.file_number),
-                                 [book = call.file->share_book(), user = call.client.user, of,
-                                  after = query.since.value_or(Position{}), count = query.count] {
-                                   return read_hold_page(*book, *user, of, after, count);
-                                 });
-  if (!page) return page.error();
-  call.reply.map(2).text("next").position(page->next).text("holds").array(page->holds.size());
-  for (const HoldInfo& hold : page->holds) {
-    const auto account = check_account(call, hold.account, Right::read);
-    if (!account) return account.error();
-    write_hold(call.reply, service::view_hold(hold, *account));
-  }
+  write_hold(call.reply, *hold);
   return {};
 }
 
@@ -97,18 +51,9 @@ Result<void> run_holds(Call& call) {
   return {};
 }
 
-Result<void> run_all_holds(Call& call) {
-  static constexpr auto kOptions = level_options_and(kCursorOption, kCountOption);
-  Query query{call};
-  const auto allowed = call.user().expect(Right::read);
-  if (auto begun = begin_reading_here(query, 1, kOptions, allowed); !begun) return begun;
-  return answer_hold_page(query, {});
-}
-
 constexpr Command kHoldReadingCommands[] = {
     {"casbook.holdinfo", -2, run_hold_info, 0, kOneKey},
     {"casbook.holds", -2, run_holds, 0, kOneKey},
-    {"casbook.allholds", -1, run_all_holds},
 };
 
 }  // namespace

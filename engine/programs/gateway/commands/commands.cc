@@ -26,13 +26,10 @@ Commands all_commands() {
   static const std::vector<Command> all = [] {
     std::vector<Command> joined;
     for (const Commands part :
-         {payment_commands(),      batch_commands(),        lease_commands(),
-          step_commands(),         lock_commands(),         reading_commands(),
-          client_commands(),       typed_commands(),        channel_commands(),
-          lock_listing_commands(), follow_commands(),       server_commands(),
-          cluster_commands(),      group_commands(),        account_commands(),
-          hold_reading_commands(), book_reading_commands(), listing_commands(),
-          search_commands(),       id_commands(),           file_commands(),
+         {payment_commands(), batch_commands(), lease_commands(), step_commands(), lock_commands(),
+          reading_commands(), client_commands(), typed_commands(), channel_commands(),
+          lock_listing_commands(), follow_commands(), server_commands(), cluster_commands(),
+          group_commands(), account_commands(), hold_reading_commands(), book_reading_commands(),
           flat_commands()})
       joined.insert(joined.end(), part.begin(), part.end());
     return joined;

@@ -111,16 +111,7 @@ std::optional<Condition> dispatch(Service& service, Client& client, Words words,
   client.retry_ms.reset();
   client.is_asleep = false;
   Call call{service, client, words, reply, worker, flat};
-  auto command = flat ? resolve_flat(call) : resolve_command(words);
-  std::vector<std::string_view> text;
-  if (const auto* const family = flat ? std::get_if<service::CommandRequest>(&flat->body) : nullptr)
-    if (const auto* const inner = std::get_if<service::TextCommand>(family);
-        inner && command && !inner->words.empty() && !flat->head.is_detached) {
-      text.assign(inner->words.begin(), inner->words.end());
-      call.words = text;
-      reply.set_protocol(Protocol::text_in_flat);
-      command = resolve_command(text);
-    }
+  const auto command = flat ? resolve_flat(call) : resolve_command(words);
   if (worker && !(command && (*command)->is(kParallel))) return std::nullopt;
   auto outcome = command ? run_command(call, **command) : command.error();
   if (!outcome && !call.is_postponed) outcome = handle_failure(call, outcome.error());

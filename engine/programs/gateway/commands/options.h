@@ -77,26 +77,4 @@ Result<void> parse_options(Words words, std::span<const Option<std::type_identit
   return {};
 }
 
-// A list is one word with an item on each line, so that `max_arguments` does not limit it.
-constexpr size_t kListItemsMax = 8192;
-inline Result<std::vector<std::string>> split_list(std::string_view list) {
-  std::vector<std::string> items;
-  while (!list.empty()) {
-    if (items.size() == kListItemsMax) return base::bad_argument("expected at most 8192 lines");
-    items.emplace_back(list.substr(0, list.find('\n')));
-    list.remove_prefix(std::min(list.size(), items.back().size() + 1));
-  }
-  return items;
-}
-
-template <class Id>
-Result<std::vector<Id>> parse_id_list(std::string_view field, std::string_view list) {
-  const auto items = split_list(list);
-  if (!items) return items.error();
-  std::vector<Id> ids;
-  for (const std::string& item : *items)
-    if (auto parsed = parse_id(field, item, ids.emplace_back()); !parsed) return parsed.error();
-  return ids;
-}
-
 }  // namespace casbook::gateway

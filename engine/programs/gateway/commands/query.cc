@@ -56,8 +56,7 @@ Result<void> begin_reading(Query& query, std::span<const Option<Query>> options)
 Result<void> enter_reading(Query& query) {
   Call& call = query.call;
   if (!call.user().has(Right::read)) return call.user().lacks(Right::read);
-  if (!query.is_here)
-    if (auto routed = route_by(call, query.account); !routed) return routed;
+  if (auto routed = route_by(call, query.account); !routed) return routed;
   if (auto own = check_route(call); !own) return own;
   if (!call.slot || query.group == slots_of(call.service)->own_group())
     return call.enter_to_read(query.after);
@@ -88,16 +87,6 @@ Error doubt_absence(const Query& query, const Error& error) {
   const Call& call = query.call;
   const bool is_recent_enough = call.needs_confirmation || call.is_forwarded || query.after;
   return is_recent_enough || !call.file ? error : api::doubt_absence(call.file->book(), error);
-}
-
-Result<void> begin_reading_here(Query& query, size_t first_option,
-                                std::span<const Option<Query>> options,
-                                const Result<void>& allowed) {
-  Call& call = query.call;
-  CASBOOK_ASSERT(first_option <= call.words.size());
-  if (auto parsed = parse_options(call.words.subspan(first_option), options, query); !parsed)
-    return parsed;
-  return allowed ? call.enter_to_read({}) : allowed;
 }
 
 }  // namespace casbook::gateway

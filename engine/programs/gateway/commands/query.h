@@ -19,10 +19,7 @@ struct Query {
   bool is_newest_first = false;
   bool wants_refunded = false;
   const char* since_keyword = "SINCE";
-  bool is_here = false;  // asks the receiving group, instead of routing by an account
-  bool is_recent = false;
   bool wants_details = false;
-  std::optional<PaymentId> payment{};
   std::optional<std::string_view> text_cursor{};
 
   // A request names `account` as its payer, which is empty or valid.
@@ -67,9 +64,5 @@ Result<AccountInfo> begin_reading_account(Query& query, std::span<const Option<Q
 Result<void> parse_account_query(Query& query, std::span<const Option<Query>> options);
 // Applies api::doubt_absence() to the error of a read that may be stale.
 Error doubt_absence(const Query& query, const Error& error);
-// Parses the options from the word `first_option` on, and enters the receiving group's book.
-// `allowed` says whether the user has the right to the command.
-Result<void> begin_reading_here(Query& query, size_t first_option,
-                                std::span<const Option<Query>> options,
-                                const Result<void>& allowed);
+
 }  // namespace casbook::gateway

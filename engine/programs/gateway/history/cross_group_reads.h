@@ -4,7 +4,7 @@
 #include "gateway/commands/query.h"
 #include "gateway/payments/group_search.h"
 #include "gateway/payments/visibility.h"
-#include "service/history/payment_finder.h"
+#include "service/queries/payment_details.h"
 
 namespace casbook::gateway {
 
@@ -22,6 +22,9 @@ struct GroupReport {
   const sharding::PastPayment* find_past() const { return past ? &*past : nullptr; }
 };
 
+// If `past` is set, the result describes its as_info(), whose handles index its lines.
+service::PaymentDescriber make_describer(const Call& call, const sharding::PastPayment* past);
+
 // Adds the record of an answer that has moved here, and refunded sums that the report lacks.
 GroupReport complete_report(const GroupSearch& groups, service::PaymentReport report,
                             book::PayerSlot slot, bool wants_sums);
@@ -37,9 +40,8 @@ Result<GroupReport> report_in_group(const GroupSearch& groups, const Book& book,
 bool may_have_moved(const Call& call, const AccountInfo& account);
 
 Result<client::PaymentPage> read_group_statement(const Query& query, const AccountInfo& account);
-// These write the replies of CASBOOK.MOVEMENTS and .BALANCESAT with TO.
-
-Result<void> write_group_movements(const Query& query, const AccountInfo& account);
-Result<void> write_group_balance(const Query& query, const AccountInfo& account);
+Result<service::MovementPage> read_group_movements(Call& call, const AccountInfo& account,
+                                                   const service::ReadMovements& request);
+Result<Balance> read_group_balance(Call& call, const AccountInfo& account, int64_t before_ms);
 
 }  // namespace casbook::gateway

@@ -1,44 +1,13 @@
-// CASBOOK.FILEREAD, .FILEWRITE and .FILETAGS: how the command keeps the record of files.
+#include "gateway/history/file_commands.h"
+
 #include "api/session_impl.h"
 #include "book/file_block.h"
-#include "book/pay/file_blocks.h"
 #include "gateway/cluster/forwarding.h"
-#include "gateway/commands/query.h"
-#include "service/history/known_ids.h"
+#include "gateway/commands/commands.h"
 
 namespace casbook::gateway {
 
 namespace {
-
-Result<book::FileBlockKey> parse_block_key(const Call& call) {
-  const auto series = parse_integer<uint64_t>(call.words[1]);
-  if (!series) return bad_word("series", "a whole number", call.words[1]);
-  const auto index = parse_integer<uint64_t>(call.words[2]);
-  if (!index) return bad_word("index", "a whole number", call.words[2]);
-  return book::FileBlockKey{*series, *index};
-}
-
-Result<void> run_file_read(Call& call) {
-  Query query{call};
-  const auto first = parse_block_key(call);
-  if (!first) return first.error();
-  if (auto parsed =
-          parse_within("count", call.words[3], 1, book::kFileBlocksInCallMax, query.count);
-      !parsed)
-    return parsed;
-  const auto allowed = call.user().expect_unrestricted_read();
-  if (auto begun = begin_reading_here(query, 4, level_options_and(), allowed); !begun) return begun;
-  const auto blocks =
-      call.offload(call.service.journal_jobs, std::to_string(call.service.file_number),
-                   [core = call.file->share_core(), key = *first, count = query.count] {
-                     return book::read_file_blocks(core->store, core->tables, key, count);
-                   });
-  if (!blocks) return blocks.error();
-  call.reply.array(blocks->size());
-  for (const book::FileBlock& block : *blocks)
-    call.reply.array(2).position(block.position).text(block.bytes);
-  return {};
-}
 
 Result<void> expect_keeper_of_files(const User& user) {
   if (!user.has_over_lease(Right::lease, book::kMessageLease))
@@ -60,11 +29,10 @@ Result<void> charge_mark(Call& call) {
                                                   " files a minute as unrecorded");
 }
 
-// Replies with 0.
 Result<void> write_blocks(Call& call, book::FileBlockKey first, std::string_view bytes) {
   if (auto entered = call.enter_to_change(Effect::pays); !entered) return entered;
   const auto write = [](Reply& reply, const Result<void>& done) {
-    return done ? answered(reply.integer(0)) : done;
+    return done ? answered(reply.ok()) : done;
   };
   if (!call.is_forwarded)
     return write(call.reply, SessionAccess::impl_of(call.file->session())
@@ -76,42 +44,16 @@ Result<void> write_blocks(Call& call, book::FileBlockKey first, std::string_view
   return {};
 }
 
-Result<void> run_file_write(Call& call) {
-  Query query{call};
-  const auto first = parse_block_key(call);
-  if (!first) return first.error();
-  if (auto parsed = parse_options(call.words.subspan(4), level_options_and(), query); !parsed)
-    return parsed;
-  if (call.words[3].size() > book::kFileBlocksInCallMax * book::kFileBlockBytes)
-    return base::bad_argument("blocks: expected at most 512");
-  auto allowed = expect_keeper_of_files(call.user());
-  if (!allowed && first->series == book::kUnrecordedSeries && first->index != service::kAnyFile)
-    allowed = call.user().has(Right::pay) ? charge_mark(call) : call.user().lacks(Right::pay);
-  return allowed ? write_blocks(call, *first, call.words[3]) : allowed;
-}
-
-Result<void> run_file_tags(Call& call) {
-  Query query{call};
-  const auto allowed = call.user().expect_unrestricted_read();
-  if (auto begun = begin_reading_here(query, 1, level_options_and(), allowed); !begun) return begun;
-  const auto tags = call.offload(
-      call.service.search_jobs, std::to_string(call.service.file_number),
-      [core = call.file->share_core()] { return service::LocalKnownIds(core).list_files(); });
-  if (!tags) return tags.error();
-  call.reply.array(tags->size());
-  for (const auto& [tag, lsn] : *tags)
-    call.reply.array(2).text(std::to_string(tag)).text(std::to_string(lsn));
-  return {};
-}
-
-constexpr Command kFileCommands[] = {
-    {"casbook.fileread", -4, run_file_read},
-    {"casbook.filewrite", -4, run_file_write, kWrites},
-    {"casbook.filetags", -1, run_file_tags},
-};
-
 }  // namespace
 
-Commands file_commands() { return kFileCommands; }
+Result<void> write_file_blocks(Call& call, const service::WriteFileBlocks& request) {
+  const auto& [first, bytes] = request;
+  if (bytes.size() > book::kFileBlocksInCallMax * book::kFileBlockBytes)
+    return base::bad_argument("blocks: expected at most 512");
+  auto allowed = expect_keeper_of_files(call.user());
+  if (!allowed && first.series == book::kUnrecordedSeries && first.index != service::kAnyFile)
+    allowed = call.user().has(Right::pay) ? charge_mark(call) : call.user().lacks(Right::pay);
+  return allowed ? write_blocks(call, first, bytes) : allowed;
+}
 
 }  // namespace casbook::gateway

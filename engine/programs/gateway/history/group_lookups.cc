@@ -1,7 +1,7 @@
 // Completes the lookup of a payment with what other groups have recorded.
 #include "gateway/history/cross_group_reads.h"
 
-#include "service/ledger_service.h"
+#include "service/history/known_ids.h"
 
 namespace casbook::gateway {
 
@@ -45,6 +45,16 @@ Result<PastUse> find_kept_use(const sharding::GroupReader& groups,
 }
 
 }  // namespace
+
+service::PaymentDescriber make_describer(const Call& call, const sharding::PastPayment* past) {
+  if (!past) return service::PaymentDescriber(call.file->book(), call.user());
+  const auto find_line = [past](Account account) -> Result<AccountInfo> {
+    if (account.index >= past->lines.size()) return Code::account_missing;
+    const sharding::PastPayment::Line& line = past->lines[account.index];
+    return AccountInfo{.id = {line.account}, .ledger = line.ledger, .scale = line.scale};
+  };
+  return service::PaymentDescriber(find_line, call.user());
+}
 
 GroupReport complete_report(const GroupSearch& groups, service::PaymentReport report,
                             book::PayerSlot slot, bool wants_sums) {

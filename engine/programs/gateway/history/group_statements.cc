@@ -6,12 +6,11 @@
 #include "protocol/statement_search.h"
 #include "service/execute/payment_views.h"
 #include "service/execute/reads.h"
+#include "service/history/history_query.h"
 
 namespace casbook::gateway {
 
 namespace {
-
-using GroupLines = std::span<const sharding::GroupStatement::Line>;
 
 // A cursor has the form of a position. Its term is one of the last ones, and encodes the group and
 // the low bits of the real term.
@@ -63,37 +62,6 @@ Result<sharding::GroupStatement> read_group_page(const Query& query, const Accou
       [asked](sharding::StatementSearch search) { return search.read_page(asked); });
 }
 
-// Precondition: the lines belong to one commit.
-Result<void> write_group_movement(Call& call, GroupLines lines, uint32_t scale) {
-  const HistoryLine& last = lines.back().effect;
-  if (!last.held_after) return Code::past_missing;
-  const PaymentInfo& payment = last.payment;
-  const RecordKind transfer = payment.linked ? RecordKind::linked_payments : RecordKind::payment;
-  Reply& reply = call.reply.map(6).text("record");
-  reply.text(payment.linked || book::is_transfer(payment.kind) ? record_kind_name(transfer)
-                                                               : payment_kind_name(payment.kind));
-  reply.text("position").position(payment.position);
-  reply.text("time_ms").integer(payment.time_ms);
-  reply.text("available").text(format_amount(last.available_after, scale));
-  reply.text("held").text(format_amount(*last.held_after, scale));
-  reply.text("payments").array(lines.size());
-  for (const auto& [past, effect] : lines)
-    if (auto written = write_payment_details(call, effect.payment, &past); !written) return written;
-  return {};
-}
-
-std::vector<GroupLines> split_by_commit(GroupLines lines) {
-  std::vector<GroupLines> commits;
-  while (!lines.empty()) {
-    const sharding::PastPayment& first = lines[0].payment;
-    const auto next = std::ranges::find_if(lines, [&](const auto& line) {
-      return line.payment.group != first.group || line.payment.position != first.position;
-    });
-    lines = lines.subspan(commits.emplace_back(lines.begin(), next).size());
-  }
-  return commits;
-}
-
 }  // namespace
 
 bool may_have_moved(const Call& call, const AccountInfo& account) {
@@ -113,39 +81,50 @@ Result<client::PaymentPage> read_group_statement(const Query& query, const Accou
   return page;
 }
 
-Result<void> write_group_movements(const Query& query, const AccountInfo& account) {
-  const auto page = read_group_page(query, account, true);
-  if (!page) return page.error();
-  Reply& reply = query.call.reply.map(6).text("next");
-  reply.text(page->next.group == 0 ? "" : std::to_string(pack_group_cursor(page->next).value));
-  reply.text("gaps").text(
-      page->is_behind_gap ? "a group that has had the account lacks earlier records" : "");
-  reply.text("durable_end").position({});
-  reply.text("available").text(format_amount(page->opening.available, account.scale));
-  reply.text("held").text(format_amount(page->opening.held, account.scale));
-  const std::vector<GroupLines> commits = split_by_commit(page->lines);
-  reply.text("movements").array(commits.size());
-  for (const GroupLines lines : commits)
-    if (auto written = write_group_movement(query.call, lines, account.scale); !written)
-      return written;
-  return {};
+// The cursor of the groups travels as `after_lsn`.
+Result<service::MovementPage> read_group_movements(Call& call, const AccountInfo& account,
+                                                   const service::ReadMovements& request) {
+  if (auto checked = service::check_period(request.period); !checked) return checked.error();
+  const std::string cursor = request.cursor ? std::to_string(request.cursor->after_lsn) : "";
+  const Query query{.call = call,
+                    .count = kStatementLinesMax,
+                    .from_ms = request.period.from_ms,
+                    .to_ms = request.period.to_ms,
+                    .text_cursor = cursor};
+  const auto found = read_group_page(query, account, true);
+  if (!found) return found.error();
+  if (found->is_behind_gap)
+    return service::refuse_gap("a group that has had the account lacks earlier records");
+  service::MovementPage page{
+      service::view_account(account, {found->opening.available, found->opening.held})};
+  if (found->next.group != 0)
+    page.next = service::PeriodCursor{pack_group_cursor(found->next).value};
+  const sharding::PastPayment* previous = nullptr;
+  for (const auto& [past, line] : found->lines) {
+    const bool is_of_same_commit =
+        previous && previous->group == past.group && previous->position == past.position;
+    if (!is_of_same_commit)
+      page.items.push_back({.kind = past.linked ? RecordKind::linked_payments : RecordKind::payment,
+                            .position = line.payment.position,
+                            .time_ms = line.payment.time_ms,
+                            .is_list = past.linked});
+    if (!line.held_after) return Code::past_missing;
+    service::AccountMovement& movement = page.items.back();
+    movement.is_list |= is_of_same_commit;
+    movement.available = line.available_after;
+    movement.held = *line.held_after;
+    movement.lines.push_back(make_describer(call, &past).describe(line));
+    previous = &past;
+  }
+  return page;
 }
 
-Result<void> write_group_balance(const Query& query, const AccountInfo& account) {
-  CASBOOK_ASSERT(query.to_ms);
-  const auto then = search_intervals(query.call, query.call.service.search_jobs, account,
-                                     [to_ms = *query.to_ms](sharding::StatementSearch search) {
-                                       return search.read_balance_before(to_ms);
+Result<Balance> read_group_balance(Call& call, const AccountInfo& account, int64_t before_ms) {
+  const auto then = search_intervals(call, call.service.search_jobs, account,
+                                     [before_ms](sharding::StatementSearch search) {
+                                       return search.read_balance_before(before_ms);
                                      });
-  if (!then) return then.error();
-  Reply& reply = query.call.reply.map(2).text("position").position({then->position});
-  const bool was_open = account.opened_ms < *query.to_ms || then->available != 0 || then->held != 0;
-  reply.text("balances").array(was_open);
-  if (!was_open) return {};
-  reply.array(3).text(account.id.value.text());
-  for (const Amount amount : {then->available, then->held})
-    reply.text(format_amount(amount, account.scale));
-  return {};
+  return then ? Result(Balance{then->available, then->held, {then->position}}) : then.error();
 }
 
 }  // namespace casbook::gateway

@@ -1,10 +1,8 @@
 #include "gateway/history/payment_reply.h"
 
 #include "gateway/commands/commands.h"
-#include "gateway/payments/lookups.h"
 #include "service/execute/payment_views.h"
 #include "service/execute/printable.h"
-#include "service/requests/request_fields.h"
 
 namespace casbook::gateway {
 
@@ -56,42 +54,6 @@ void write_record(Reply& reply, const client::PaymentView& payment, PaymentForm 
   }
 }
 
-Result<AccountInfo> describe_party(const Call& call, Account account,
-                                   const sharding::PastPayment* past) {
-  if (!past) return call.file->core().accounts.info(account);
-  const sharding::PastPayment::Line& line = past->lines.at(account.index);
-  return AccountInfo{.id = {line.account}, .ledger = line.ledger, .scale = line.scale};
-}
-
-bool may_read_party(const Call& call, const Result<AccountInfo>& account) {
-  return account && call.user().has_over_account(Right::read, account->ledger, account->id);
-}
-
-// Amounts have the scale of the hold's account, or else of the first posting's.
-Result<void> write_terms(Call& call, const PaymentInfo& payment,
-                         const sharding::PastPayment* past) {
-  const bool has_hold = payment.hold.account != Account{};
-  const Account of = has_hold ? payment.hold.account : payment.postings[0].account;
-  const auto account = payment.record_held ? describe_party(call, of, past) : AccountInfo{};
-  if (!account) return account.error();
-  const auto amount_text = [&](Amount amount) { return format_amount(amount, account->scale); };
-  Reply& reply = call.reply;
-  for (const service::RequestField& field : service::request_fields()) {
-    if (field.recorded) reply.text(field.reply_name).integer(payment.*field.recorded);
-    if (field.keyword == "balancing")
-      reply.text("balancing").text(balanced_side_name(payment.balanced));
-  }
-  reply.text("asked").text(amount_text(payment.asked));
-  reply.text("hold");
-  // A payee sees its capture, but not how much else the payer has authorised.
-  if (!has_hold || !may_read_party(call, account)) return answered(reply.nil());
-  reply.map(4).text("account").text(account->id.value.text());
-  reply.text("held_change").text(amount_text(payment.hold.held_change));
-  reply.text("amount").text(amount_text(payment.hold.amount));
-  reply.text("captured").text(amount_text(payment.hold.captured));
-  return {};
-}
-
 }  // namespace
 
 Result<client::PaymentView> view_payment(const Call& call, const PaymentInfo& payment,
@@ -109,7 +71,7 @@ Result<client::PaymentView> view_payment(const Call& call, const PaymentInfo& pa
 
 void write_payment(Reply& reply, client::PaymentView payment, PaymentForm form) {
   using enum PaymentForm;
-  const bool is_escaped = form != unescaped && service::escape_together(payment);
+  const bool is_escaped = service::escape_together(payment);
   const bool has_record = !payment.postings.empty();
   const uint32_t of_record = 7 + (form == line ? 5 : 0) + (form == event ? 2 : 0) +
                              (form == with_refunded) + (payment.counterparty_group != 0 ? 2 : 0);
@@ -131,40 +93,6 @@ void write_refunded(Reply& reply, const client::PaymentView& payment) {
   reply.array(payment.postings.size());
   for (const client::PostingView& posting : payment.postings)
     reply.text(format_amount(posting.refunded.value_or(0), posting.scale));
-}
-
-Result<void> write_payment_details(Call& call, const PaymentInfo& payment,
-                                   const sharding::PastPayment* past) {
-  CASBOOK_ASSERT(call.file);
-  const auto flags =
-      std::ranges::count_if(service::request_fields(), &service::RequestField::reply_name);
-  const bool is_across = payment.counterparty.group != 0;
-  Reply& reply = call.reply.map(7 + is_across + static_cast<uint32_t>(flags)).text("payment");
-  auto view = view_payment(call, payment, past);
-  if (!view) return view.error();
-  write_payment(reply, std::move(*view), PaymentForm::unescaped);
-  reply.text("linked").integer(payment.linked);
-  reply.text("ttl_ms").integer(payment.ttl == kHoldForever ? -1 : payment.ttl.count());
-  reply.text("available").array(payment.posting_count);
-  for (uint32_t i = 0; i < payment.posting_count; ++i) {
-    if (const auto account = describe_party(call, payment.postings[i].account, past);
-        may_read_party(call, account) && !book::is_booked_elsewhere(payment, i))
-      reply.text(format_amount(payment.available[i], account->scale));
-    else
-      reply.nil();
-  }
-  if (auto written = write_terms(call, payment, past); !written || !is_across) return written;
-  reply.text("remote").array(payment.posting_count);
-  for (uint32_t i = 0; i < payment.posting_count; ++i)
-    reply.integer(book::is_booked_elsewhere(payment, i));
-  return {};
-}
-
-Result<void> write_payment_details(Call& call, std::span<const PaymentInfo> payments) {
-  call.reply.array(payments.size());
-  for (const PaymentInfo& payment : payments)
-    if (auto written = write_payment_details(call, payment); !written) return written;
-  return {};
 }
 
 }  // namespace casbook::gateway

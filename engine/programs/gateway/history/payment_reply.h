@@ -16,18 +16,11 @@ enum class PaymentForm : uint8_t {
   with_refunded,
   line,   // of a statement or a history, with one effect
   event,  // of a subscription
-  unescaped
 };
 
 void write_payment(Reply& reply, client::PaymentView payment, PaymentForm form);
 void write_payments(Reply& reply, std::vector<client::PaymentView> payments, PaymentForm form);
 // Writes the sum of each posting, or nil.
 void write_refunded(Reply& reply, const client::PaymentView& payment);
-// Writes a map that has the form of CASBOOK.PAYMENT as its field `payment`. It shows only the
-// balances that the user may read. Precondition: the user may read the payment.
-Result<void> write_payment_details(Call& call, const PaymentInfo& payment,
-                                   const sharding::PastPayment* past = nullptr);
-// Writes a list of those maps.
-Result<void> write_payment_details(Call& call, std::span<const PaymentInfo> payments);
 
 }  // namespace casbook::gateway

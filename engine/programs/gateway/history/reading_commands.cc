@@ -24,10 +24,6 @@ Result<void> take_since(Query& into, Words values) {
   return parse_position("SINCE", values[0], into.since);
 }
 
-Result<void> take_first_lsn(Query& into, Words values) {
-  return parse_within("DETAILS", values[0], 0, UINT64_MAX, into.position.emplace().value);
-}
-
 Result<void> take_newest(Query& into, Words) {
   into.is_newest_first = true;
   return {};
@@ -39,8 +35,7 @@ Result<void> take_refunded(Query& into, Words) {
 }
 
 constexpr auto kHistoryOptions =
-    read_options_and(Option<Query>{"since", 1, take_since}, kCountOption,
-                     Option<Query>{"details", 1, take_first_lsn});
+    read_options_and(Option<Query>{"since", 1, take_since}, kCountOption);
 constexpr std::span<const Option<Query>> kWaitOptions{kReadOptions.data(), 3};
 constexpr auto kStatementOptions =
     read_options_and(kCountOption, kFromOption, kToOption, kTextCursorOption,
@@ -89,28 +84,10 @@ Result<std::vector<HistoryLine>> read_history_page(const Book& book, Account acc
                                            std::to_string(next.value));
 }
 
-// This is for `casbook history`, which warns of gaps.
-Result<void> write_detailed_history(const Query& query, Account account) {
-  Call& call = query.call;
-  const auto read = [book = call.file->share_book(), account, from = *query.position,
-                     count = query.count] {
-    return service::read_account_history(*book, account, from, count);
-  };
-  const auto history =
-      call.offload(call.service.journal_jobs, std::to_string(call.service.file_number), read);
-  if (!history) return history.error();
-  call.reply.map(2).text("gaps").text(history->gaps.empty() ? "" : describe_omissions(*history));
-  call.reply.text("payments").array(history->lines.size());
-  for (const HistoryLine& line : history->lines)
-    if (auto written = write_payment_details(call, line.payment); !written) return written;
-  return {};
-}
-
 Result<void> run_history(Call& call) {
   Query query{call};
   const auto account = begin_reading_account(query, kHistoryOptions);
   if (!account) return account.error();
-  if (query.position) return write_detailed_history(query, account->account);
   const auto lines =
       call.offload(call.service.journal_jobs, std::to_string(call.service.file_number),
                    [book = call.file->share_book(), of = account->account,

@@ -27,9 +27,6 @@ uint64_t weigh_request(const Call& call) {
   };
   if (is_keyword(request[0], "casbook.paylinked"))
     return std::max<uint64_t>(std::ranges::count_if(request, begins_payment), 1);
-  if (request.size() >= 4 && is_keyword(request[0], "casbook.filewrite"))
-    return 1 + std::min(request[3].size() / book::kFileBlockBytes, book::kFileBlocksInCallMax) /
-                   book::kFileBlocksInCommit;
   if (request.size() < 4 || !is_keyword(request[0], "casbook.paybatch")) return 1;
   return std::clamp<uint64_t>(parse_integer<uint64_t>(request[2]).value_or(1), 1,
                               request.size() / 4);

@@ -14,7 +14,7 @@ namespace casbook::gateway {
 
 using service::FencingToken;
 
-enum class Protocol { resp2 = 2, resp3 = 3, flat, text_in_flat };
+enum class Protocol { resp2 = 2, resp3 = 3, flat };
 
 class Reply {
  public:
@@ -42,6 +42,9 @@ class Reply {
     service::flat::append(bytes_, true, position, value);
     return *this;
   }
+
+  // Does that for an answer that is encoded already.
+  Reply& answer_encoded(std::string_view value) { return answer(client::Done{}).append(value); }
 
   // These five work in every protocol. The last three are the flat answers of a LockRequest.
   Reply& refuse(const Error& refusal, const std::optional<service::Redirect>& redirect = {});

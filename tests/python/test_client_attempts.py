@@ -25,7 +25,7 @@ class ResentByName(ClientScene):
         with self.raises(Unresolved, "outcome_unknown") as caught:
             self.stalled.pay(transfer, timeout=0.3)
         self.assertTrue(caught.exception.must_retry)
-        until(lambda: "CASBOOK.PAY" in self.relay.commands())
+        until(lambda: "Transfer" in self.relay.commands())
 
     def deliver_late(self):
         self.stalled.close()

@@ -68,7 +68,7 @@ class Connections(GatewayScene):
                 await client.find_payment(1)
                 self.relay.replies_pass.clear()
                 lookups = asyncio.gather(*(client.find_payment(1) for _ in range(200)))
-                await asyncio.to_thread(until, lambda: self.relay.commands().count("CASBOOK.FINDPAYMENT") >= 201)
+                await asyncio.to_thread(until, lambda: self.relay.commands().count("FindPayment") >= 201)
                 self.relay.release()
                 return await lookups
 
@@ -79,12 +79,12 @@ class Connections(GatewayScene):
         cursor = next(client.follow()).next
         with ThreadPoolExecutor() as pool:
             page = pool.submit(next, client.follow(cursor, wait=60))
-            until(lambda: self.relay.commands().count("CASBOOK.FOLLOW") == 2)
+            until(lambda: self.relay.commands().count("FollowPayments") == 2)
             self.relay.sent.clear()
             time.sleep(1)
             self.client.pay(top_up(1))
             self.assertEqual([each.id for each in page.result().items], ["1"])
-        self.assertNotIn("CASBOOK.FOLLOW", self.relay.commands())
+        self.assertNotIn("FollowPayments", self.relay.commands())
 
     def test_one_working_gateway_is_enough_behind_silent_and_dead_ones(self):
         silent = [self.enterContext(socket.create_server((self.host.address, 0))) for _ in range(4)]

@@ -6,6 +6,8 @@ from harness.wire import Refusal, encode
 
 PROTOCOL = 2
 CLIENT, LINK, COMMAND = range(3)
+CLIENT_REQUESTS = ("Transfer", "Linked", "OpenLedger", "OpenAccount", "ChangeAccount", "CloseAccount", "ReopenAccount",
+                   "ReadAccount", "ReadHold", "FindPayment", "ListHolds", "ReadStatement", "FollowPayments")
 BEST, MEMORY, DURABLE = range(3)
 RESULT_HEADER = Path(__file__).resolve().parents[3] / "include/casbook/result.h"
 CODES = {name: int(code) for name, code in re.findall(r"^ +\w+\((\w+), +(\d+),", RESULT_HEADER.read_text(), re.M)}
@@ -91,7 +93,7 @@ def list_requests(data):
     found = []
     for head in re.finditer(rb"CASBOOK\.BATCH\r\n\$\d+\r\n\d+\r\n\$(\d+)\r\n", data):
         frames = Reader(data[head.end():head.end() + int(head[1])])
-        while frames.rest:
+        while frames.rest and head.end() + int(head[1]) <= len(data):
             frames.number()
             content = Reader(frames.text())
             tag, _level, _timeout, _stamp = (content.number() for _ in range(4))

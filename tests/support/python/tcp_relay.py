@@ -1,8 +1,9 @@
 """Stands between a client and a gateway, records the commands, and can hold back either direction."""
 import contextlib
-import re
 import socket
 import threading
+
+import flat
 
 
 class TcpRelay:
@@ -33,7 +34,9 @@ class TcpRelay:
             thread.join()
 
     def commands(self):
-        return re.findall(r"\n(CASBOOK\.[A-Z]+|PING)\r", self.sent.decode("latin-1"))
+        """Returns the name of each request of the client's public interface."""
+        sent = flat.list_requests(bytes(self.sent))
+        return [flat.CLIENT_REQUESTS[body[1]] for _, body in sent if body[0] == flat.CLIENT]
 
     def accept(self):
         with contextlib.suppress(OSError):

@@ -121,12 +121,18 @@ Result<std::vector<Paid>> CommandBook::submit(RequestStep requests, bool is_list
     return book_ ? submit_here(requests, is_list) : send_step(requests, true);
   };
   auto paid = make_final(requests, attempt(), attempt);
-  if (paid || book_ || !is_list || requests.size() > 1) return paid;
-  const Code code = paid.error().code;
-  const bool is_of_member = base::proof_of(code) != base::Proof::nothing ||
-                            code == Code::payment_missing || code == Code::past_missing ||
-                            code == Code::overrun;
-  return is_of_member ? service::at_member(paid.error(), 0) : paid.error();
+  if (paid || book_) return paid;
+  Error error = paid.error();
+  // A gateway tells the position of the first payment only to a user who may read it.
+  if (error.code == Code::payment_conflict)
+    if (const auto first = lookup(requests[error.payment.value_or(0)].id()); first.is_found()) {
+      error.position = first->position.value;
+      error.time_ms = first->time_ms;
+    }
+  const bool is_of_member = base::proof_of(error.code) != base::Proof::nothing ||
+                            error.code == Code::payment_missing ||
+                            error.code == Code::past_missing || error.code == Code::overrun;
+  return is_list && requests.size() == 1 && is_of_member ? service::at_member(error, 0) : error;
 }
 
 std::vector<Result<void>> CommandBook::open_accounts(std::span<const AccountId> ids,

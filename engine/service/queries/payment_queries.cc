@@ -204,6 +204,7 @@ Result<api::PaymentSelector> make_selector(const InspectPayment& request) {
   if (!checked) return checked.error();
   if (request.is_recent && request.position)
     return base::bad_argument("is_recent, position: expected at most one of them");
+  if (request.position == Position{}) selector.position.reset();
   selector.slot = slot_of_payer(request.payer);
   return selector;
 }

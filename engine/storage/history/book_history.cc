@@ -55,8 +55,6 @@ Result<BookHistory> BookHistory::open(const std::string& book, const std::string
 
 Position BookHistory::end() const { return timeline_->end(); }
 
-bool BookHistory::has_undurable_tail() const { return timeline_->has_undurable_tail(); }
-
 Period BookHistory::unbroken() const {
   return {std::min(timeline_->runs().back().first - 1, end().lsn()), end().lsn()};
 }

@@ -46,7 +46,6 @@ class BookHistory {
   const Book& book() const { return book_; }
   Timeline& timeline() { return *timeline_; }
   Position end() const;
-  bool has_undurable_tail() const;
   std::vector<Gap> list_gaps();
   // Returns whether this host lacks records that another member of its cluster may have.
   bool is_fetching() const;

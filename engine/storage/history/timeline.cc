@@ -67,7 +67,6 @@ Result<void> Timeline::open(Tail tail) {
   if (tail == Tail::awaited && log::is_journaled(store) && api::is_daemon_alive(*core_))
     (void)!api::wait_held(*core_, last, Level::durable, kDurableWait);  // else it ends earlier
   end_ = std::min(last, find_history_end(store));
-  has_undurable_tail_ = end_.lsn() < last.lsn();
   return list();
 }
 

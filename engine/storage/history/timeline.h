@@ -37,7 +37,6 @@ class Timeline {
   const api::Core& core() const { return *core_; }
   // Returns the last record that no recovery undoes, as of open().
   Position end() const { return end_; }
-  bool has_undurable_tail() const { return has_undurable_tail_; }
   // Returns the runs without a gap, in order. The last one reaches the present and has no end.
   const std::vector<Range>& runs() const { return runs_; }
   // Returns whether the range has no gap.
@@ -68,7 +67,6 @@ class Timeline {
   std::shared_ptr<const Source> source_;  // A sink may read too, and so replace it.
   std::vector<Range> runs_;
   Position end_;
-  bool has_undurable_tail_ = false;
 };
 
 }  // namespace casbook::history

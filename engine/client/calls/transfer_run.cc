@@ -1,11 +1,11 @@
 #include "client/calls/transfer_run.h"
 
-#include "service/execute/transfers.h"
+#include "service/requests/validation.h"
 
 namespace casbook::client {
 namespace {
 
-constexpr size_t kRunBytesMax = 32 << 10;  // which keeps a call and its answer far below a frame
+constexpr size_t kRunBytesMax = 96 << 10;  // which keeps a call and its answer far below a frame
 constexpr size_t kKeptBytesMax = 1024 - service::kBatchOverheadBytesMax;
 constexpr size_t kTransferPrefixBytes = 2;  // the family, and the index of the alternative
 
@@ -34,9 +34,7 @@ bool TransferRun::can_keep(const Backend::Submission& sent) {
   return transfer && sent.tag && sent.timeout > kDeadlineLead && is_surely_valid(*transfer);
 }
 
-bool TransferRun::is_full() const {
-  return size() == service::kBatchTransfersMax || bytes_.size() >= kRunBytesMax;
-}
+bool TransferRun::is_full() const { return size() == size_max_ || bytes_.size() >= kRunBytesMax; }
 
 // Nothing may throw once the run has a member's bytes.
 void TransferRun::make_room() {

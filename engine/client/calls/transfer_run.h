@@ -18,6 +18,8 @@ class TransferRun {
   // A kept member becomes a request this long before its deadline.
   static constexpr std::chrono::milliseconds kDeadlineLead{20};
 
+  explicit TransferRun(size_t size_max) : size_max_(size_max) {}
+
   // Returns whether it is a submitted transfer that is valid.
   static bool can_keep(const Backend::Submission& sent);
 
@@ -54,6 +56,7 @@ class TransferRun {
   void make_room();
   void return_member(size_t index, AttemptListener& listener, std::optional<Step> step);
 
+  const size_t size_max_;
   std::string bytes_;
   std::vector<uint32_t> ends_;
   std::vector<Member> members_;

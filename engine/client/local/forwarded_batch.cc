@@ -6,7 +6,7 @@
 namespace casbook::client {
 
 ForwardedBatch::ForwardedBatch(FilePtr file, Position stamp)
-    : file_(std::move(file)), stamp_(stamp) {
+    : TransferRun(service::kBatchTransfersMax), file_(std::move(file)), stamp_(stamp) {
   CASBOOK_ASSERT(file_ && stamp_ != Position{});
 }
 

@@ -10,7 +10,7 @@ namespace casbook::client {
 namespace {
 
 // The leader has to answer these within a round's timeout, even if each needs its disk.
-constexpr size_t kUnansweredTransfersMax = 8 * service::kBatchTransfersMax;
+constexpr size_t kUnansweredTransfersMax = 2 * service::kBatchTransfersMax;
 // While the thread polls its connection, it notices this late that earlier answers have been
 // applied.
 constexpr std::chrono::milliseconds kAppliedPollPeriod{2};

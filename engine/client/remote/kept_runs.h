@@ -27,6 +27,8 @@ class KeptRuns {
 
  private:
   struct Run : TransferRun {
+    static constexpr size_t kSizeMax = 256;  // Its first receipt waits for its last.
+    Run() : TransferRun(kSizeMax) {}
     std::vector<GatewayReply> replies;
   };
   using Runs = std::list<Run>;

@@ -1,4 +1,5 @@
 #include "service/execute/file_view.h"
+
 #include "api/refusal.h"
 #include "log/log_reader.h"
 #include "service/requests/refusal_codes.h"

@@ -100,6 +100,7 @@ Result<api::BatchCall::Answer> TransferExecutor::execute_batch(std::string_view 
   }
   pay_plain_ones(call.session);
   api::BatchCall::Answer answer{.is_all_recorded = true};
+  size_t detail_bytes = 0;
   for (TransferOutcome& outcome : outcomes_) {
     auto* const refusal = std::get_if<Error>(&outcome);
     if (!refusal) continue;
@@ -108,6 +109,9 @@ Result<api::BatchCall::Answer> TransferExecutor::execute_batch(std::string_view 
     if (needs_search(*refusal)) continue;
     answer.is_all_recorded &= refusal->recorded && refusal->code != Code::payment_conflict;
     *refusal = api::in_view_of_attempts(*refusal, call.head);
+    // The answer has to fit into a frame, so further refusals are left to another attempt.
+    detail_bytes += refusal->detail.size();
+    if (detail_bytes > base::kCallBodyBytesMax / 4) *refusal = {Code::outcome_unknown};
   }
   answer.bytes = flat::encode(outcomes_);
   return answer;

@@ -17,7 +17,7 @@ inline bool needs_search(const Error& error) {
 // A batch for the leader has the requests of frames (batch.h), without their heads. Its answer is a
 // list of these.
 using TransferOutcome = std::variant<client::Paid, std::vector<client::Paid>, Error>;
-constexpr size_t kBatchTransfersMax = 256;
+constexpr size_t kBatchTransfersMax = 1024;  // Each batch may cost every host a sync.
 
 // It commits at the level `memory`, with the session's stamp, and never waits. One thread at a
 // time.

@@ -95,6 +95,14 @@ TEST_F(ForwardedBatches, NeedAConfirmedLeaderOnlyForWhatTheLogDoesNotShow) {
   EXPECT_EQ(end_, api::CallEnd::answered);
 }
 
+TEST_F(ForwardedBatches, LeaveRefusalsThatDoNotFitToAnotherAttempt) {
+  const std::vector<AnyRequest> requests(service::kBatchTransfersMax,
+                                         pay("p", 1).debit(std::string(70, 'x'), 1));
+  const std::vector<Code> codes = run_for_codes(requests);
+  EXPECT_EQ(codes.front(), Code::bad_argument);
+  EXPECT_EQ(codes.back(), Code::outcome_unknown);
+}
+
 TEST_F(ForwardedBatches, ThatAreMalformedRunNothing) {
   const std::string sound = encode({pay("first", 1)});
   const std::vector<AnyRequest> too_many(service::kBatchTransfersMax, pay("more", 1));

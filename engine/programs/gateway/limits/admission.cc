@@ -1,4 +1,5 @@
 #include "gateway/limits/admission.h"
+
 #include "book/pay/file_blocks.h"
 #include "service/requests/request_fields.h"
 

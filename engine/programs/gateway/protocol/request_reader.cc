@@ -1,4 +1,5 @@
 #include "gateway/protocol/request_reader.h"
+
 #include "service/requests/batch.h"
 
 namespace casbook::gateway {

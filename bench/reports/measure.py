@@ -56,7 +56,7 @@ def main() -> None:
             for title, line in REPORTS.items():
                 turns = [[measure_report(host, line.format(book)) for book in (BOOK, url)]
                          for _ in range(options.rounds)]
-                by_name, by_url = map(statistics.median, zip(*turns))
+                by_name, by_url = (statistics.median(turn[way] for turn in turns) for way in (0, 1))
                 print(f"| {title} | {count:,} | {by_name:.2f} | {by_url:.2f} | {by_url / by_name:.1f} |")
 
 

@@ -3,6 +3,7 @@ import json
 import signal
 import time
 
+import flat
 from access import hashed
 from cases import Host, payment
 from groups import ALICE, BANK, BOB, SHOP, ClusterCase
@@ -177,6 +178,23 @@ class Sales(SaleCase):
         until(lambda: self.all_funds() == "91.00/0.00 9.00/0.00 0.00/0.00")
         self.assertEqual(self.pay(f"{refund} {position}")["replayed"], 1)
         self.assert_refused(self.ask(f"{refund} {position - 1}"), "payment_conflict .* another payment")
+
+
+class FlatAndCommand(SaleCase):
+    def test_a_payment_with_the_ttl_of_a_hold_is_refused_wherever_its_payee_is(self):
+        for payee in SHOP, BOB:
+            request = flat.payment("meant-as-hold", ALICE, payee, ttl_ms=5000)
+            self.assertRegex(flat.ask(self.one.gateway.connect(), request), "^bad_argument .*ttl: expected none")
+        self.assertEqual(self.all_funds(), "100.00/0.00 0.00/0.00 0.00/0.00")
+
+    def test_the_receipt_of_the_command_waits_for_no_other_group(self):
+        self.two.gateway.pause()
+        try:  # A wait for the paused group would last a minute.
+            paid = self.one.run(f"pay redis://{self.one.gateway.endpoint} --id near --debit {ALICE} "
+                                f"--credit {SHOP} --amount 1 --timeout 1h --json", timeout=55)
+        finally:
+            self.two.gateway.send_signal(signal.SIGCONT)
+        self.assertEqual([each["available"] for each in json.loads(paid.stdout)["postings"]], ["99.00", "1.00"])
 
 
 class AfterMoves(SaleCase):

@@ -2,7 +2,6 @@
 import flat
 from cases import BookCase
 from forwarding import ForwardingCase
-from harness.wire import fields
 from owned_locks import FOREVER, join_line
 
 

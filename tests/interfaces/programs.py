@@ -8,6 +8,7 @@ import shlex
 from datetime import datetime, timezone
 from typing import Any
 
+import flat
 from doubts import confirming_options, has_doubts
 from harness.wire import Refusal
 from scene import PATIENCE
@@ -87,6 +88,10 @@ class Gateway(Client):
 
     @reading
     def find(self, id: str, position: int) -> Facts:
+        if not position:  # only the flat request searches the history for an ID
+            found = flat.ask(self._wire, flat.find_payment(id))
+            if isinstance(found, Refusal):
+                raise Failed({"error": found.split()[0]})
         reply = self.ask("PAYMENT", id, *("POSITION", position) * bool(position), "REFUNDED")
         return {**self._payment(reply), "refunded": list(map(minor_units, reply.get("refunded") or ()))}
 

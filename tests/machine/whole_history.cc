@@ -167,7 +167,8 @@ TEST(WholeHistory, IsAwaitedByAClientWhileItsHostFetchesIt) {
         client::ReadStatement{"shop"}, client::FollowPayments{"0"}};
     for (uint64_t i = 0; i < std::size(requests); ++i) EXPECT_FALSE(shop.submit(requests[i], i));
     scheduler().sleep(2 * kSecond);
-    for (const auto& [i, answer] : shop.collect({})) ADD_FAILURE() << i << " has ended early";
+    for (const auto& [i, answer] : shop.collect({}))
+      ADD_FAILURE() << i << " has ended early: " << (answer ? "done" : answer.error().message());
     scheduler().resume("history-fetch");
     scheduler().sleep(5 * kSecond);
     std::map<uint64_t, client::AnyAnswer> answers;

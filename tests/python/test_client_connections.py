@@ -60,6 +60,20 @@ class Connections(GatewayScene):
         gateway = self.serve("till nopass read pay lease rate=500 connections=1")
         self.work_beside_waiters(self.open(f"redis://till:any@{gateway.endpoint}"))
 
+    def test_under_a_rate_a_receipt_does_not_wait_for_later_payments(self):
+        gateway = self.serve("till nopass read pay rate=2")
+
+        async def count_paid_with_the_eighth():
+            async with AsyncClient(f"redis://till:any@{gateway.endpoint}", timeout=3600) as client:
+                await client.read_account("alice")
+                payments = [asyncio.ensure_future(client.pay(top_up(number))) for number in range(250)]
+                await asyncio.wait_for(payments[7], PATIENCE)
+                count = self.client.read_account("alice").available // 100
+            await asyncio.gather(*payments, return_exceptions=True)
+            return count
+
+        self.assertIn(asyncio.run(count_paid_with_the_eighth()), range(8, 8 + 2 * int(PATIENCE)))
+
     def test_lookups_do_not_wait_for_the_replies_to_earlier_ones(self):
         self.client.pay(top_up(1))
 

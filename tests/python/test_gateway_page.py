@@ -6,19 +6,20 @@ from named_hosts import NamedHosts
 from reference import expect_generated
 from scene import BUILD, ROOT, Group, Host, Scene, main, run, until, write_secret
 
+import flat
 from harness.wire import Refusal, Wire
 
 GUIDE = "engine/docs/gateway.md"
 PAGE = "engine/docs/reference/gateway-commands.md"
 PROTOCOL = "engine/client/PROTOCOL.md"
 PERMISSIONS = ["read", "lease", "pay", "manage", "settings", "operate", "cluster"]
-WITHOUT_OPTIONS = ["TOKEN", "GROUP", "IDENTITY", "ASYNC"]
+WITHOUT_OPTIONS = ["TOKEN", "GROUP", "IDENTITY", "BATCH"]
 # A placeholder that is not listed here is sent as it is printed.
 EXAMPLES = {"ledger": "EUR", "account": "bank", "postings": "DEBIT bank 1 CREDIT alice 1", "amount": "1",
             "ms": "60000", "seconds": "1", "start": "0", "end": "1", "numkeys": "0", "script": "return(1)",
             "count": "1", "debit": "bank", "credit": "alice", "level": "best", "scale": "2", "cursor": "now",
-            "series": "3", "index": "1", "bytes": "\0" * 88, "tag": "1", "command": "CANCEL",
-            "protocol": "2", "frames": "", "limit": "0", "numbers": "1", "which": "no", "n": "999", "position": str(1 << 48 | 1), "...": ""}
+            "protocol": str(flat.PROTOCOL), "frames": flat.frame(1, flat.identify()).decode("latin-1"),
+            "limit": "0", "numbers": "1", "which": "no", "n": "999", "position": str(1 << 48 | 1), "...": ""}
 
 
 def list_quoted(cell):
@@ -46,7 +47,7 @@ def make_request(synopsis):
     required = re.sub(r"\[.*\] (?=[a-z])|\[.*", "", synopsis)
     if required.startswith("CASBOOK.TOKEN"):  # Without a value, only the holder's connection may ask.
         required += "v" * 16
-    return " ".join(EXAMPLES.get(word, word) for word in required.split()).split()
+    return [part for word in required.split() for part in EXAMPLES.get(word, word).split(" ") if part]
 
 
 class Tables(Scene):
@@ -92,7 +93,9 @@ class Tables(Scene):
             with self.subTest(synopsis):
                 request = make_request(synopsis)
                 reply = self.ask(permission, *request)
-                if isinstance(reply, Refusal):
+                if synopsis == "CASBOOK.IDENTITY":
+                    self.assertIn("reason=other_protocol", reply)
+                elif isinstance(reply, Refusal):
                     self.assertNotRegex(reply, "^NOPERM|bad_argument|^ERR (unknown|wrong|syntax)")
                 if permission != "none":
                     self.assertRegex(self.ask("none", *request), "^NOPERM")

@@ -1,12 +1,12 @@
 """No request damages the record of files, and a record with stray blocks still works."""
 import csv
 
-from command_requests import read_file_blocks, write_file_blocks
 from payment_files import HEADER, FileScene, Transfer, batch, message
 from scene import Scene, main, mark_time
 from small_table import SmallHost
 from stored_samples import unpack
 
+from command_requests import read_file_blocks, write_file_blocks
 from harness.wire import Wire
 
 ZEROS, JUNK, BLOB = bytes(88), b"x" * 88, b"\x28\xb5\x2f\xfd" + b"x" * 84

@@ -81,22 +81,24 @@ void TransferRun::return_member(size_t index, AttemptListener& listener, std::op
 
 void TransferRun::return_kept(AttemptListener& listener, std::optional<Step> step) {
   if (due_ns_ == kNever) return;
-  for (size_t i = 0; i < size(); ++i) return_member(i, listener, step);
+  for (size_t i = answered_count_; i < size(); ++i) return_member(i, listener, step);
   due_ns_ = kNever;
 }
 
-bool TransferRun::complete(AttemptListener& listener,
+bool TransferRun::complete(AttemptListener& listener, size_t end,
                            const std::function<std::optional<Paid>(size_t)>& find_receipt) {
+  CASBOOK_ASSERT(answered_count_ <= end && end <= size());
   std::vector<TaggedReceipt> receipts;
-  receipts.reserve(due_ns_ == kNever ? 0 : size());
-  for (size_t i = 0; i < size(); ++i) {
+  receipts.reserve(due_ns_ == kNever ? 0 : end - answered_count_);
+  for (size_t i = answered_count_; i < end; ++i) {
     if (const auto paid = members_[i].request ? std::nullopt : find_receipt(i))
       receipts.push_back({members_[i].tag, *paid});
     else
       return_member(i, listener, Step::forwarded);
   }
   if (!receipts.empty()) listener.complete(receipts);
-  due_ns_ = kNever;
+  answered_count_ = end;
+  if (end == size()) due_ns_ = kNever;
   return !receipts.empty();
 }
 

@@ -24,6 +24,7 @@ class TransferRun {
   static bool can_keep(const Backend::Submission& sent);
 
   size_t size() const { return members_.size(); }
+  size_t answered_count() const { return answered_count_; }
   bool is_full() const;
   // Each member has its family and its variant, as in a frame.
   const std::string& bytes() const { return bytes_; }
@@ -40,9 +41,9 @@ class TransferRun {
 
   // Passes the kept members to the listener. In Step::forwarded, they still belong to this run.
   void return_kept(AttemptListener& listener, std::optional<Step> step = Step::forwarded);
-  // Completes each kept member for which `find_receipt` returns one, and returns the others.
-  // Returns whether there was a receipt.
-  bool complete(AttemptListener& listener,
+  // Handles the members from answered_count() up to `end`. It completes each kept one for which
+  // `find_receipt` returns one, and returns the others. Returns whether there was a receipt.
+  bool complete(AttemptListener& listener, size_t end,
                 const std::function<std::optional<Paid>(size_t index)>& find_receipt);
 
  private:
@@ -60,6 +61,7 @@ class TransferRun {
   std::string bytes_;
   std::vector<uint32_t> ends_;
   std::vector<Member> members_;
+  size_t answered_count_ = 0;
   int64_t due_ns_ = kNever;
 };
 

@@ -79,6 +79,14 @@ class DirectClient {
     auto answer = service::execute(request, service::Inquiry{{*book_, *core}, history_});
     return answer ? std::move(answer) : doubt_absence(answer.error());
   }
+  // Asks only the group that is believed to have the slot, and gives up if that is down.
+  template <class Request>
+  Result<typename Request::Answer> try_group_of(uint32_t slot, const Request& request) {
+    GatewayRequest sent = write(request);
+    sent.slot = slot;
+    sent.is_optional = true;
+    return read<Request>(gateway_->send(std::move(sent)));
+  }
   // Sends the request to all groups at once. If `is_optional`, it leaves out those that are down.
   template <class Request>
   std::vector<Result<typename Request::Answer>> ask_groups(const Request& request,

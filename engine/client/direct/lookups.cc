@@ -280,10 +280,12 @@ Result<service::InspectedPayment> CommandBook::inspect(const api::PaymentSelecto
   if (selector.position)
     if (auto single = expect_one_book("--position"); !single) return single.error();
   const auto payer = book_ || is_sharded() ? find_payer(selector.id) : std::nullopt;
-  auto found = ask_owning_group(
-      service::InspectPayment{selector.id.value.text(), payer ? payer->value.text() : "",
-                              selector.position, selector.is_recent, is_brief},
-      Code::payment_missing, claim_of_payment);
+  const service::InspectPayment request{selector.id.value.text(), payer ? payer->value.text() : "",
+                                        selector.position, selector.is_recent, is_brief};
+  // The payer's group has the record unless the payer has moved, and then no other is waited for.
+  auto found = payer && !book_ ? try_group_of(slot_of(*payer), request) : Code::payment_missing;
+  if (!found || !claim_of_payment(*found).is_own)
+    found = ask_owning_group(request, Code::payment_missing, claim_of_payment);
   for (size_t i = 0; found && i < found->payment.postings.size(); ++i)
     note_handle(found->payment.postings[i].handle, found->payment.view.postings[i].account);
   return found;

@@ -5,9 +5,12 @@
 
 namespace casbook::client {
 
+// Before its first entry a follower has the position 0, which would mean "no stamp".
 ForwardedBatch::ForwardedBatch(FilePtr file, Position stamp)
-    : TransferRun(service::kBatchTransfersMax), file_(std::move(file)), stamp_(stamp) {
-  CASBOOK_ASSERT(file_ && stamp_ != Position{});
+    : TransferRun(service::kBatchTransfersMax),
+      file_(std::move(file)),
+      stamp_(std::max(stamp, Position{1})) {
+  CASBOOK_ASSERT(file_);
 }
 
 bool ForwardedBatch::has_expired(int64_t now_ns) const {
@@ -46,7 +49,7 @@ void ForwardedBatch::complete_kept(AttemptListener& listener) {
     const Paid* const paid = outcomes_ ? std::get_if<Paid>(&(*outcomes_)[index]) : nullptr;
     return paid ? std::optional(*paid) : std::nullopt;
   };
-  if (complete(listener, find_receipt)) api::record_wait(*file_->core, opened_ns_);
+  if (complete(listener, size(), find_receipt)) api::record_wait(*file_->core, opened_ns_);
 }
 
 Result<AnyAnswer> ForwardedBatch::answer_at(size_t index) const {

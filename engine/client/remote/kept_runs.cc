@@ -24,22 +24,25 @@ void KeptRuns::return_kept(bool is_last) {
 bool KeptRuns::has_ended(const Run& run, bool is_sent) {
   const std::lock_guard lock(mutex_);
   if (!is_sent) return run.request_at(0) != nullptr;
-  for (size_t i = 0; i < run.size(); ++i)
+  for (size_t i = run.answered_count(); i < run.size(); ++i)
     if (!run.request_at(i) || !run.request_at(i)->is_abandoned()) return false;
   return true;
 }
 
-void KeptRuns::finish(Runs::iterator run, RemoteAttempts& attempts) {
+// Removes the run with its last reply.
+void KeptRuns::pass_on_replies(Runs::iterator run, RemoteAttempts& attempts) {
+  const size_t first = run->answered_count();
+  const size_t end = run->replies.size();
+  if (first == end) return;
   Runs done;
   std::unique_lock lock(mutex_);
-  run->complete(*listener_, [&](size_t index) {
+  run->complete(*listener_, end, [&](size_t index) {
     const auto paid = read_answer<Paid>(run->replies[index].value);
     return paid ? std::optional(*paid) : std::nullopt;
   });
-
-  done.splice(done.end(), sent_, run);
+  if (end == run->size()) done.splice(done.end(), sent_, run);
   lock.unlock();
-  for (size_t i = 0; i < run->size(); ++i) {
+  for (size_t i = first; i < end; ++i) {
     const RequestPtr& request = run->request_at(i);
     if (!request) continue;
     request->step.reset();
@@ -49,6 +52,8 @@ void KeptRuns::finish(Runs::iterator run, RemoteAttempts& attempts) {
 
 int64_t KeptRuns::send_due(RemoteAttempts& attempts) {
   constexpr ptrdiff_t kPartialRunsMax = 4;
+  // A member must not wait for the later ones of its run, which a user's rate may hold up.
+  for (auto run = sent_.begin(); run != sent_.end();) pass_on_replies(run++, attempts);
   const auto& facts = attempts.router().facts();
   is_one_group_.store_relaxed(facts && !facts->is_sharded);
   const std::lock_guard lock(mutex_);
@@ -67,7 +72,7 @@ int64_t KeptRuns::send_due(RemoteAttempts& attempts) {
     run->replies.reserve(run->size());
     const auto take = [this, run, &attempts](GatewayReply& reply) {
       run->replies.push_back(std::move(reply));
-      if (run->replies.size() == run->size()) finish(run, attempts);
+      if (run->replies.size() == run->size()) pass_on_replies(run, attempts);
     };
     attempts.router().send(
         {{.bytes = run->bytes(), .is_change = true, .is_stamped = true, .ends = run->ends()},

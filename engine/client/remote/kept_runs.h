@@ -27,14 +27,14 @@ class KeptRuns {
 
  private:
   struct Run : TransferRun {
-    static constexpr size_t kSizeMax = 256;  // Its first receipt waits for its last.
+    static constexpr size_t kSizeMax = 256;
     Run() : TransferRun(kSizeMax) {}
     std::vector<GatewayReply> replies;
   };
   using Runs = std::list<Run>;
 
   bool has_ended(const Run& run, bool is_sent);
-  void finish(Runs::iterator run, RemoteAttempts& attempts);
+  void pass_on_replies(Runs::iterator run, RemoteAttempts& attempts);
 
   AttemptListener* listener_ = nullptr;
   // Relaxed: a stale value sends a run to the wrong group, which redirects each of its transfers.
@@ -43,7 +43,7 @@ class KeptRuns {
   // A kept transfer reaches the listener under this mutex, so that a cancellation cannot miss it.
   std::mutex mutex_;
   Runs waiting_;  // The last one is open unless it is full.
-  Runs sent_;
+  Runs sent_;     // Only the client's thread adds and removes runs, and touches their replies.
 
   bool keeps_none_ = false;
 };

@@ -228,6 +228,19 @@ Result<void> GatewayConnection::take_outcome(uint64_t tag, std::string_view byte
   return {};
 }
 
+// Makes an exchange of its own from those requests of the first run that have their outcomes.
+void GatewayConnection::split_answered(Replies& replies) {
+  if (in_order_.empty() || in_order_.front().outcomes.empty()) return;
+  Exchange& run = in_order_.front();
+  const size_t count = run.outcomes.size();
+  Exchange& part = replies.emplace_back(GatewayCall(run), run.first_tag);
+  part.outcomes.swap(run.outcomes);
+  part.request.ends.resize(count);
+  run.request.ends.resize(run.request.count() - count);
+  run.first_tag += count;
+  in_order_count_ -= count;
+}
+
 Result<void> GatewayConnection::take_reply(const RespValue& reply, Replies& replies) {
   has_replied_ = true;
   const bool is_password_check = std::exchange(awaits_password_check_, false);
@@ -264,13 +277,14 @@ Result<void> GatewayConnection::receive(Replies& replies) {
   const auto parsed = parser_.feed({bytes, static_cast<size_t>(count)}, values);
   for (const RespValue& value : values)
     if (auto taken = take_reply(value, replies); !taken) return taken;
+  split_answered(replies);
   return parsed ? parsed : explain_end(parsed.error());
 }
 
 bool GatewayConnection::has_abandoned_backlog() const {
   size_t count = 0;
   for (auto next = in_order_.begin(); next != in_order_.end() && next->is_abandoned(); ++next) {
-    count += next->request.count() - next->outcomes.size();
+    count += next->request.count();
     if (count > kAbandonedBacklogMax) return true;
   }
   return false;

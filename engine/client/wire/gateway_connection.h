@@ -71,6 +71,7 @@ class GatewayConnection {
   void send_own(const service::LinkRequest& request);
   void close_batch();
   bool has_abandoned_backlog() const;
+  void split_answered(Replies& replies);
   Result<void> take_reply(const RespValue& reply, Replies& replies);
   Result<void> take_outcome(uint64_t tag, std::string_view bytes, Replies& replies);
   Result<void> take_own_outcome(const Outcome& outcome);

@@ -32,6 +32,7 @@ struct GatewayRequest {
   bool is_detached = false;  // Its answer may come out of order.
   bool waits = false;        // for a lease or a payment. Precondition: it is detached.
   // Where each request of a run ends in `bytes`. All have the options above, and none is detached.
+  // Once the run is sent, only their number matters.
   std::vector<uint32_t> ends{};
 
   size_t count() const { return std::max<size_t>(ends.size(), 1); }

@@ -241,8 +241,9 @@ client::Transfer make_transfer(const NamedRequest& request) {
   for (const NamedGuard& guard : request.guards) {
     CASBOOK_ASSERT(guard.token);
     // The gateway would take a number without a term for a mistake. No commit has the LSN 0.
+    const bool lacks_term = guard.token->term() == 0 && *guard.token != Position{};
     transfer.guards.push_back(
-        {guard.lease, guard.token->term() == 0 ? Position::of(1, 0) : *guard.token, guard.epoch});
+        {guard.lease, lacks_term ? Position::of(1, 0) : *guard.token, guard.epoch});
   }
   return transfer;
 }

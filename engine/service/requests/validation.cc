@@ -56,6 +56,11 @@ class Checks {
   Checks& lease(std::string_view name) {
     return utf8("lease name", name).also(check_lock_name(name));
   }
+  // The text commands and the command take 0, which the book refuses as a missing lease.
+  Checks& token(Position value) {
+    const bool is_typed_zero = texts_ == Texts::bytes && value == Position{};
+    return that(value.term() != 0 || is_typed_zero, "guard: expected the token of a lease");
+  }
   Checks& wait(milliseconds time) { return that(time.count() >= 0, "wait: expected 0 or more"); }
   Checks& count(uint32_t value) { return within("count", value, 1, kStatementLinesMax); }
 
@@ -162,7 +167,7 @@ void check_leg(const Transfer::Leg& leg, Checks& checks) {
 }
 
 void check_guard(const Fence& fence, Checks& checks) {
-  checks.lease(fence.lease).that(fence.token.term() != 0, "guard: expected the token of a lease");
+  checks.lease(fence.lease).token(fence.token);
 }
 
 void check_shape(const Transfer& of, Checks& checks) {

@@ -41,6 +41,10 @@ class Reader:
         digits, self.rest = self.rest[:size], self.rest[size:]
         return sum((byte & 0x7F) << 7 * i for i, byte in enumerate(digits))
 
+    def skip_numbers(self, count):
+        for _ in range(count):
+            self.number()
+
     def signed(self):
         value = self.number()
         return value >> 1 ^ -(value & 1)
@@ -54,14 +58,18 @@ class Reader:
         return read() if self.number() else None
 
 
-def payment(id, payer="bank", payee="alice", units=100, ledger="EUR"):
+def payment(id, payer="bank", payee="alice", units=100, ledger="EUR", ttl_ms=0):
     legs = b"".join(numbers(side) + text(name) + numbers(0) + signed(units) + text("")
                     for side, name in enumerate([payer, payee]))
-    return numbers(CLIENT, 0, 0) + text(id) + text(ledger) + numbers(0, 0, 0, 2) + legs + bytes(10)
+    return numbers(CLIENT, 0, 0) + text(id) + text(ledger) + text("") + signed(ttl_ms) + numbers(0, 2) + legs + bytes(10)
 
 
 def read_account(name):
     return numbers(CLIENT, 7) + text(name)
+
+
+def find_payment(id):
+    return numbers(CLIENT, 9) + text(id) + text("")
 
 
 def identify():
@@ -119,10 +127,12 @@ def read_outcome(data):
         outcome.number()
         return outcome
     code, _replayed, _position, _time = (outcome.number() for _ in range(4))
-    detail, _recorded = outcome.text().decode("latin-1"), outcome.number()
+    detail = outcome.text().decode("latin-1")
+    outcome.skip_numbers(1)  # whether it is recorded
     _posting, account, _payment = (outcome.optional(outcome.number) for _ in range(3))
     assert account is None, "a gateway sends no handle"
-    _errno, _reason, amount = outcome.number(), outcome.number(), outcome.optional(outcome.signed)
+    outcome.skip_numbers(2)  # errno and the reason
+    amount = outcome.optional(outcome.signed)
     name = next(name for name, number in CODES.items() if number == code)
     return Refusal(f"{name} amount={amount} retry={outcome.number()} {detail}")
 
@@ -147,7 +157,6 @@ def ask(wire, request, **head):
 def read_stamp(wire):
     """Logs in as a client does, and returns the gateway's last position."""
     identity = ask(wire, identify())
-    _book, _served = identity.number(), identity.number()
-    for _ in range(identity.number()):
-        identity.number()
+    identity.skip_numbers(2)  # the book, and for how long it has been served
+    identity.skip_numbers(identity.number())
     return str(identity.number())

@@ -47,12 +47,6 @@ Result<void> take_text_cursor(Query& into, Words values) {
   return {};
 }
 
-Result<void> begin_reading(Query& query, std::span<const Option<Query>> options) {
-  Call& call = query.call;
-  const auto parsed = parse_options(call.words.subspan(2), options, query);
-  return parsed ? enter_reading(query) : parsed;
-}
-
 Result<void> enter_reading(Query& query) {
   Call& call = query.call;
   if (!call.user().has(Right::read)) return call.user().lacks(Right::read);

@@ -56,9 +56,8 @@ constexpr Option<Query> kToOption{"to", 1, take_to};
 
 // Enters the book that has `query.account`, if the user may read anything.
 Result<void> enter_reading(Query& query);
-// Parses the options of "COMMAND name options", and enters the book that has `query.account`.
-Result<void> begin_reading(Query& query, std::span<const Option<Query>> options);
-// Does the same where the name is an account's, and returns the account if the user may read it.
+// Parses "COMMAND account options", enters the account's book, and returns the account if the user
+// may read it.
 Result<AccountInfo> begin_reading_account(Query& query, std::span<const Option<Query>> options);
 // Parses "COMMAND account options" into the query, without entering the book.
 Result<void> parse_account_query(Query& query, std::span<const Option<Query>> options);

@@ -46,6 +46,11 @@ Result<void> send_in_slot(Submission& sent) {
   const bool is_refund = request.terms.kind == PaymentKind::refund;
   const bool is_refund_across = is_refund && !is_refund_within_group(call, request);
   const bool is_across = has_posting_elsewhere(call, request);
+  // An order for another group has no room for the terms that a book would refuse.
+  if (is_refund_across || is_across)
+    if (auto sound = book::check_compound(book::Compound::of_one(request.payment, request.terms));
+        !sound)
+      return sound;
   const Result<bool> is_older =
       is_refund_across || is_across ? was_answered_before_joining(call, request) : Result(false);
   if (!is_older) return is_older.error();

@@ -4,6 +4,7 @@ import socket
 import ssl
 import time
 
+import flat
 from cases import CASBOOK, BookCase, Gateway, GroupCase, needs, payment, run_for_text
 from harness.wire import Refusal, Wire
 from scene import run, until
@@ -37,8 +38,10 @@ class Users(BookCase):
         for request in ("AUTH ann wrong", "AUTH bob secret", "AUTH secret", "HELLO 3 AUTH ann other"):
             self.assert_refused(wire(request), "^WRONGPASS")
         for name, arity, *_ in self.redis("COMMAND"):
-            if name not in ("auth", "quit"):
+            if name not in ("auth", "quit", "casbook.batch"):
                 self.assert_refused(wire(name, *["x"] * (abs(arity) - 1)), "^NOAUTH")
+        for request in flat.identify(), flat.payment("p"), flat.read_account("bank"), flat.cancel_wait(1):
+            self.assert_refused(flat.ask(self.guarded.connect(), request), "^no_permission .*Authentication required")
         wire.send_bytes(b"AUTH other\nGET k\nHELLO 3 AUTH ann secret\nSET k v\n")
         self.assertEqual([wire.read(), wire.read(), wire.read()["proto"], wire.read()], ["OK", None, 3, "OK"])
         self.assertEqual((self.guarded.count("login_refused"), self.guarded.count("secret")), (4, 0))

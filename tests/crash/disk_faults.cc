@@ -226,7 +226,9 @@ TEST(BrokenDisk, AFailedWriteEndsTheDaemonAndLosesNothing) {
   Filler filler(memory.path() + "/filler");
   Teller teller(served.place());
   served.payers().start();
-  const auto told = teller.pay(5000ms);
+  auto told = teller.pay(5000ms);
+  // The first writes may still find room on the memory disk.
+  for (int count = 0; told && count < 1000; ++count) told = teller.pay(5000ms);
   // The other payers may meet the failure first.
   EXPECT_THAT(code_of(told),
               testing::AnyOf(Code::outcome_unknown, Code::level_unavailable, Code::book_closed));

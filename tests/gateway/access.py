@@ -41,7 +41,7 @@ class Users(BookCase):
             if name not in ("auth", "quit", "casbook.batch"):
                 self.assert_refused(wire(name, *["x"] * (abs(arity) - 1)), "^NOAUTH")
         for request in flat.identify(), flat.payment("p"), flat.read_account("bank"), flat.cancel_wait(1):
-            self.assert_refused(flat.ask(self.guarded.connect(), request), "^no_permission .*Authentication required")
+            self.assert_refused(flat.ask(self.guarded.connect(), request), "^no_permission .*requires a login")
         wire.send_bytes(b"AUTH other\nGET k\nHELLO 3 AUTH ann secret\nSET k v\n")
         self.assertEqual([wire.read(), wire.read(), wire.read()["proto"], wire.read()], ["OK", None, 3, "OK"])
         self.assertEqual((self.guarded.count("login_refused"), self.guarded.count("secret")), (4, 0))

@@ -136,6 +136,9 @@ client::Client open_client_on(const Host& host) {
               "open");
 }
 
+// These push the first one out of the leader's ring too, from which it would refund it at once.
+constexpr int kSales = 4500;
+
 // Runs `scene` with a client on a new host, which cannot fetch the record of the payment "sale".
 Outcome simulate_gap(const std::function<void(Host&, client::Client&)>& scene) {
   return simulate(1, [&](const std::string& directory) {
@@ -147,10 +150,10 @@ Outcome simulate_gap(const std::function<void(Host&, client::Client&)>& scene) {
     must_succeed(seller.call(client::OpenLedger{"CHF", 2}), "the ledger");
     for (const char* account : {"card", "shop"})
       must_succeed(seller.call(client::OpenAccount{account, "CHF", {.min = {}}}), account);
-    for (int i = 0; i < 1500; ++i) {
+    for (int i = 0; i < kSales; ++i) {
       auto sale = client::Transfer::payment(i == 0 ? "sale" : "sale" + std::to_string(i), "CHF");
       must_succeed(seller.call(sale.debit("card", 5).credit("shop", 5)), "a sale");
-      if (i % 500 == 499) take_idle_checkpoints(site);
+      if ((i + 1) % (kSales / 3) == 0) take_idle_checkpoints(site);
     }
     scheduler().pause("history-fetch");
     replace_host(site, site.hosts()[0]);
@@ -176,7 +179,7 @@ TEST(WholeHistory, IsAwaitedByAClientWhileItsHostFetchesIt) {
       answers.emplace(i, must_succeed(answer, "a request"));
     ASSERT_EQ(answers.size(), std::size(requests));
     EXPECT_EQ(must_succeed(shop.call(client::ReadAccount{"shop"}), "the balance").available,
-              1500 * 5 - 1);
+              kSales * 5 - 1);
     EXPECT_EQ(std::get<client::PaymentView>(answers.at(1)).postings.size(), 2u);
     for (const uint64_t page : {2, 3})
       EXPECT_EQ(std::get<client::PaymentPage>(answers.at(page)).payments.at(0).id, "sale");

@@ -45,7 +45,8 @@ class Protocol(BookCase):
 
     def test_random_commands_get_exactly_one_reply_each(self) -> None:
         self.host.open_accounts()
-        left_out = "quit", "auth", "multi", "casbook.level", "select", "blpop"
+        # A malformed batch ends the connection, which attempts.py tests.
+        left_out = "quit", "auth", "multi", "casbook.level", "select", "blpop", "casbook.batch"
         names = [row[0] for row in self.redis("COMMAND") if row[0] not in left_out and "subscribe" not in row[0]]
         words = ["", "\r\n", "k" * 200, 2**63, -2**63, *"0 1 -1 2 k alice EUR debit credit of amount ttl nx px get "
                  "guard level durable count since info load slots ifeq".split()]

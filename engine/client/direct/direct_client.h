@@ -85,7 +85,7 @@ class DirectClient {
     GatewayRequest sent = write(request);
     sent.slot = slot;
     sent.is_optional = true;
-    return read<Request>(gateway_->send(std::move(sent)));
+    return read<Request>(gateway_->send(sent));
   }
   // Sends the request to all groups at once. If `is_optional`, it leaves out those that are down.
   template <class Request>

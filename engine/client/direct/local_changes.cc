@@ -111,6 +111,7 @@ Result<std::vector<Paid>> CommandBook::submit_here(RequestStep requests, bool is
   if (done) done = commit_stamped(requests, is_list, level_.until_in(*book_), receipts);
   if (!done) return done.error();
   std::vector<Paid> paid;
+  paid.reserve(receipts.size());
   for (const Receipt& one : receipts)
     paid.push_back(
         {one.position, one.time_ms, one.replayed, one.moved, requests[paid.size()].findings.scale});

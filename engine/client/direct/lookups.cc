@@ -72,6 +72,7 @@ Result<void> CommandBook::expect_one_book(const char* what) const {
 std::vector<LedgerInfo> CommandBook::ledgers() const {
   if (book_) return book_->ledgers();
   std::vector<LedgerInfo> all;
+  all.reserve(facts_.scales.size());
   for (const auto& [name, scale] : facts_.scales)
     all.push_back({static_cast<uint32_t>(all.size()), name, std::min(scale, kScaleMax)});
   return all;
@@ -129,7 +130,7 @@ Result<Account> CommandBook::find_account(const AccountId& id) {
   if (book_) {
     auto account = book_->find_account(id);
     if (account) return account;
-    const Error error = doubt_absence(account.error());
+    Error error = doubt_absence(account.error());
     if (error.code != Code::account_missing) note_failure(error);
     return error;
   }

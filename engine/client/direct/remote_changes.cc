@@ -96,9 +96,8 @@ Result<GatewayRequest> CommandBook::write_step(RequestStep step) {
     if (!slot && request.find_payer()) slot = slot_of(*request.find_payer());
     list.transfers.push_back(make_transfer(request));
   }
-  return write_change(
-      step.size() == 1 ? AnyRequest(std::move(list.transfers[0])) : AnyRequest(std::move(list)),
-      slot.value_or(0));
+  if (step.size() == 1) return write_change(std::move(list.transfers[0]), slot.value_or(0));
+  return write_change(std::move(list), slot.value_or(0));
 }
 
 Result<std::vector<Paid>> CommandBook::read_step(const Result<std::string>& reply,

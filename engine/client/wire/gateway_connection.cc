@@ -46,10 +46,7 @@ Error explain_dismissal(std::string_view line) {
 
 GatewayConnection::GatewayConnection(arena::OsFile socket, GatewayPtr gateway,
                                      const GatewayUrl& url, LoginOptions options)
-    : gateway_(std::move(gateway)),
-      url_(url),
-      options_(std::move(options)),
-      socket_(std::move(socket)) {
+    : gateway_(std::move(gateway)), url_(url), options_(options), socket_(std::move(socket)) {
   awaits_password_check_ = !url.user.empty() || !url.password.empty();
   if (awaits_password_check_)
     encode_request({{"AUTH", url.user.empty() ? "default" : url.user, url.password}}, output_);
@@ -233,7 +230,8 @@ void GatewayConnection::split_answered(Replies& replies) {
   if (in_order_.empty() || in_order_.front().outcomes.empty()) return;
   Exchange& run = in_order_.front();
   const size_t count = run.outcomes.size();
-  Exchange& part = replies.emplace_back(GatewayCall(run), run.first_tag);
+  const GatewayCall& call = run;
+  Exchange& part = replies.emplace_back(call, run.first_tag);
   part.outcomes.swap(run.outcomes);
   part.request.ends.resize(count);
   run.request.ends.resize(run.request.count() - count);

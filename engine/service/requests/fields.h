@@ -17,10 +17,10 @@ struct LastValue;
 
 }  // namespace casbook::service
 
+// NOLINTBEGIN(bugprone-macro-parentheses): the arguments are types and names
 #define CASBOOK_VISIT_FIELD(unused, whole, name) take(BOOST_PP_STRINGIZE(name), whole.name);
 
 // Both belong into the namespace casbook::service. A row that lacks a member does not compile.
-// NOLINTBEGIN(bugprone-macro-parentheses): the arguments are types and names
 #define CASBOOK_FIELDS(Type, ...)                                                              \
   template <>                                                                                  \
   struct Fields<Type> {                                                                        \

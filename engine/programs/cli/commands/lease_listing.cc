@@ -111,6 +111,7 @@ Result<std::vector<ListedHolder>> read_lease_rows(client::CommandBook& book, boo
   const std::string own_host = book.local() ? read_host_name() : "";
   if (!shows_stored) return describe_holders(std::move(leases), own_host);
   std::vector<ListedHolder> rows;
+  rows.reserve(leases.size());
   for (LeaseInfo& lease : leases) rows.push_back(describe_stored_lease(std::move(lease), own_host));
   return rows;
 }

@@ -70,6 +70,7 @@ struct ReplyForm {
         return is_list ? service::at_member(whole.error(), i) : whole;
     if (is_list && reply.is_flat()) {
       std::vector<client::Paid> all;
+      all.reserve(receipts.size());
       for (size_t i = 0; i < receipts.size(); ++i)
         all.push_back(view_receipt(receipts[i], details[i]));
       return answered(reply.answer(all, find_own_position(receipts[0], group)));

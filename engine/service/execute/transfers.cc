@@ -67,7 +67,8 @@ bool TransferExecutor::try_read_batch(std::string_view bytes) {
   return true;
 }
 
-// The session overlaps their cache misses.
+// The session overlaps their cache misses, and wakes the daemon once. Smaller parts would each
+// become an entry of their own, and cost every host a sync.
 void TransferExecutor::pay_plain_ones(Session& session) {
   if (plain_.empty()) return;
   receipts_.assign(plain_.size(), Receipt{});
@@ -82,7 +83,6 @@ void TransferExecutor::pay_plain_ones(Session& session) {
 
 Result<api::BatchCall::Answer> TransferExecutor::execute_batch(std::string_view bytes,
                                                                const api::CallContext& call) {
-  constexpr size_t kPaidTogether = 64;  // Their payments stay in the processor's cache.
   if (!try_read_batch(bytes))
     return base::error_of(Code::damaged, "a forwarded batch is malformed");
   plain_.clear();
@@ -92,11 +92,13 @@ Result<api::BatchCall::Answer> TransferExecutor::execute_batch(std::string_view 
     const Transfer* const single = std::get_if<Transfer>(&request);
     const PaymentRequest* const resolved = single ? names_.try_resolve(*single) : nullptr;
     const bool is_plain = resolved && resolved->terms.kind == PaymentKind::payment;
-    if (is_plain) plain_.push_back(resolved->payment);
-    if (!is_plain || plain_.size() == kPaidTogether) pay_plain_ones(call.session);
-    if (!is_plain)
-      outcomes_.push_back(to_outcome(resolved ? execute_resolved(request, *resolved, call.session)
-                                              : execute_named(request, call.session, nullptr)));
+    if (is_plain) {
+      plain_.push_back(resolved->payment);
+      continue;
+    }
+    pay_plain_ones(call.session);
+    outcomes_.push_back(to_outcome(resolved ? execute_resolved(request, *resolved, call.session)
+                                            : execute_named(request, call.session, nullptr)));
   }
   pay_plain_ones(call.session);
   api::BatchCall::Answer answer{.is_all_recorded = true};

@@ -3,6 +3,7 @@
 #include "gateway/commands/commands.h"
 #include "service/execute/payment_views.h"
 #include "service/execute/printable.h"
+#include "support/amount_text.h"
 
 namespace casbook::gateway {
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <casbook/types.h>
+#include "base/assert.h"
 #include "service/requests/link_requests.h"
 
 namespace casbook::gateway {

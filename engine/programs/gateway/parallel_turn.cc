@@ -30,8 +30,7 @@ size_t ParallelTurn::group_size() const { return threads_.empty() ? 1 : kPhaseCo
 void ParallelTurn::run_requests() {
   auto& [earlier, later] = buffers_.poll_positions;
   const Position now = service_.file() ? service_.file()->last_position() : Position{};
-  earlier = later == Position{} ? now : later;
-  later = now;
+  earlier = std::exchange(later, now);
   const std::vector<Connection*>& pending = buffers_.pending;
   for (size_t next = 0; next < pending.size();) {
     const size_t end = std::min(pending.size(), next + group_size());

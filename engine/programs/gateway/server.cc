@@ -110,6 +110,8 @@ Result<void> GatewayServer::start() {
                 "start the gateway with the daemon's configuration file or with --peers. Otherwise "
                 "clients cannot find the other hosts after a failover"}});
   peer_threads_.start_missing(service_.file()->core());
+  // A client can connect before the loop's first turn, which a pause may delay.
+  buffers_.poll_positions.fill(service_.file()->last_position());
   return listen();
 }
 

@@ -1,5 +1,7 @@
 #include "client/wire/book_identity.h"
 
+#include <algorithm>
+
 #include "base/assert.h"
 #include "base/clock.h"
 #include "base/limits.h"

@@ -1,6 +1,7 @@
 // How a GatewayRouter finds a working gateway, and learns the groups of its book.
 #include <casbook/slots.h>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/sleep.h"

@@ -1,5 +1,7 @@
 #include "client/wire/gateway_router.h"
 
+#include <algorithm>
+
 #include <casbook/slots.h>
 
 #include "base/assert.h"

@@ -9,6 +9,7 @@
 // form may ever change, because books have stored both.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>

@@ -4,6 +4,7 @@
 
 #include "base/error.h"
 #include "base/id_spelling.h"
+#include "base/quote.h"
 
 namespace casbook::service {
 

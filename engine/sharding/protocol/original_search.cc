@@ -1,6 +1,7 @@
 #include "protocol/original_search.h"
 
 #include "base/error.h"
+#include "base/quote.h"
 #include "crossing/order_refund.h"
 #include "log/log_reader.h"
 #include "protocol/statement_search.h"

@@ -9,6 +9,8 @@
 #include <filesystem>
 #include <set>
 
+#include <casbook/result.h>
+
 #include "cli/init/recommended_config.h"
 
 namespace casbook::cli {

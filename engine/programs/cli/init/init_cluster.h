@@ -4,6 +4,7 @@
 
 #include "cli/init/init_files.h"
 #include "cli/menu.h"
+#include "shared/output.h"
 
 namespace casbook::cli {
 

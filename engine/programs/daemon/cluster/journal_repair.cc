@@ -7,6 +7,7 @@
 
 #include "arena/bad_block.h"
 #include "base/assert.h"
+#include "base/error.h"
 #include "base/probe.h"
 #include "daemon/cluster/peer_repair.h"
 #include "journal/configuration_file.h"

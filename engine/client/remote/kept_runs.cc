@@ -70,10 +70,7 @@ int64_t KeptRuns::send_due(RemoteAttempts& attempts) {
     }
     if (!run->is_full() && partial_count >= kPartialRunsMax) break;
     run->replies.reserve(run->size());
-    const auto take = [this, run, &attempts](GatewayReply& reply) {
-      run->replies.push_back(std::move(reply));
-      if (run->replies.size() == run->size()) pass_on_replies(run, attempts);
-    };
+    const auto take = [run](GatewayReply& reply) { run->replies.push_back(std::move(reply)); };
     attempts.router().send(
         {{.bytes = run->bytes(), .is_change = true, .is_stamped = true, .ends = run->ends()},
          take,

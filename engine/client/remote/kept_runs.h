@@ -22,7 +22,9 @@ class KeptRuns {
   // Works like Backend::return_kept().
   void return_kept(bool is_last);
 
-  // Only for the client's thread. Returns when it has to be called again at the latest.
+  // Only for the client's thread. Passes on the replies that have arrived, and returns when it has
+  // to be called again at the latest. A caller may fork or exit as soon as it has its receipt, so
+  // the backend first publishes what those replies have shown about the book.
   int64_t send_due(RemoteAttempts& attempts);
 
  private:

@@ -14,9 +14,10 @@ class Failure(AssertionError):
 
 def until(condition: Callable[[], T | None], what: object = "a condition", seconds: float = PATIENCE) -> T:
     """Returns the first true value. `what` explains a timeout, and may be a function that is called then."""
-    deadline = time.monotonic() + seconds
+    began = time.monotonic()
     while not (value := condition()):
-        if time.monotonic() > deadline:
+        if (waited := time.monotonic() - began) > seconds:
             raise Failure(f"waited in vain: {what() if callable(what) else what}")
-        time.sleep(0.02)
+        # Many conditions start a program, so a long wait at the first pace would take half a core.
+        time.sleep(min(max(waited / 10, 0.02), 0.2))
     return value

@@ -13,7 +13,7 @@ echo "$call" >>calls
 case $call in *"${FAILING:-no call}"*) echo "0 passed, 1 failed"; exit 1 ;; esac
 echo "1 passed, 0 failed"
 """
-LATER_STAGES = "--preset tsan", "--filter ^install", "build-clients", "--preset asan"
+LATER_STAGES = "--preset tsan", "--filter ^install", "check-clang", "build-clients", "--preset asan"
 
 
 class Stages(unittest.TestCase):
@@ -42,7 +42,7 @@ class Stages(unittest.TestCase):
         self.assertEqual(stages, [])
         self.assertIn("\ntest \n", self.calls)
         self.assertIn("skipped 1: ThreadSanitizer would not end within 1 minutes", output)
-        self.assertTrue(output.endswith(" 0 failed, 4 skipped\n"), output)
+        self.assertTrue(output.endswith(" 0 failed, 5 skipped\n"), output)
 
     def test_a_later_stage_that_fails_ends_the_run_as_a_failure(self):
         output, stages = self.run_ci(code=1, FAILING="--preset tsan")

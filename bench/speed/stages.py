@@ -56,6 +56,6 @@ class StageClock:
                     with contextlib.suppress(OSError):
                         name, seconds = parse_stat((task / "stat").read_text(errors="replace"))
                         used = max(0, seconds - self._seconds_by_thread.get(task, 0))
-                        threads.append((Stage(role, name.rstrip("#-0123456789")), used))
+                        threads.append((Stage(role, name.rstrip("#-0123456789~")), used))
                         self._seconds_by_thread[task] = seconds
         return threads

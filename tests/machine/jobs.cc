@@ -12,7 +12,8 @@
 #include "machine/support/checks.h"
 #include "machine/support/operator.h"
 #include "machine/support/simulation.h"
-#include "maintenance/host/history_lag.h"
+#include "maintenance/host/background_job.h"
+#include "maintenance/host/journal_brake.h"
 #include "maintenance/host/troubles.h"
 #include "spill/run_directory.h"
 
@@ -51,6 +52,27 @@ void send_and_index(Site& site, uint64_t requests) {
   site.await_durable();
   scheduler().sleep(2 * kSecond);
   site.await_jobs();
+}
+
+TEST(BackgroundJob, KeepsItsThreadBetweenPiecesOfWorkAndEndsItWhenIdle) {
+  const Outcome outcome = simulate(1, [](const std::string&) {
+    daemon::BackgroundJob job("tally");
+    std::vector<int> counts;
+    const auto count_on_thread = [&] {
+      thread_local int count = 0;
+      counts.push_back(++count);
+    };
+    for (const int64_t rest_ns : {kSecond, kSecond, 11 * kSecond, kSecond}) {
+      require(job.begin(count_on_thread), "the thread was refused");
+      job.join();
+      require(!job.is_running() && !scheduler().has_job("tally"), "the work has not ended");
+      scheduler().sleep(rest_ns);
+    }
+    require(counts == std::vector{1, 2, 3, 1}, "the work ran on the wrong threads");
+    job.stop();
+    require(!scheduler().has_job("tally~"), "the thread outlasts its job");
+  });
+  EXPECT_EQ(outcome.violation, "");
 }
 
 TEST(JournalPass, LetsACheckpointArchiveWithoutReadingIndexedRecordsAgain) {
@@ -119,9 +141,7 @@ TEST(HistoryLag, OfAStuckIndexerStopsNoPaymentsAndEndsWhenItResumes) {
   for (const uint64_t hosts : {1, 3}) {
     const Outcome outcome = simulate(1, [hosts](const std::string& directory) {
       base::tuning.file_size_divisor = 16'384;  // The pause begins at 61 records.
-      const auto find_pause_ns = [] {
-        return daemon::find_record_pause_ns(daemon::shown_history_lag.load_relaxed());
-      };
+      const auto find_pause_ns = [] { return daemon::shown_record_pause_ns.load_relaxed(); };
       Site site(directory, make_quiet_site(hosts));
       send_and_index(site, 50);
       require(find_pause_ns() == 0, "a daemon without a lag pauses");
@@ -133,6 +153,43 @@ TEST(HistoryLag, OfAStuckIndexerStopsNoPaymentsAndEndsWhenItResumes) {
       send_and_index(site, 0);
       require(find_pause_ns() == 0, "the pause does not end");
       check_history(site);
+    });
+    EXPECT_EQ(outcome.violation, "") << hosts;
+  }
+}
+
+TEST(OverdueSpill, PausesTheJournalBeforeTheTableIsFullAndEndsWithTheSpill) {
+  for (const uint64_t hosts : {1, 3}) {
+    const Outcome outcome = simulate(1, [hosts](const std::string& directory) {
+      SiteOptions options = make_quiet_site(hosts);
+      options.config.create.payments = 1000;
+      options.config.create.holds = 4000;
+      Site site(directory, options);
+      // Each daemon of the simulation shows its pause in the same place, and followers have none.
+      const auto find_longest_pause_ns = [] {
+        int64_t longest_ns = 0;
+        scheduler().wait(
+            [&] {
+              longest_ns = std::max(longest_ns, daemon::shown_record_pause_ns.load_relaxed());
+              return false;
+            },
+            scheduler().now_ns() + 100 * kMillisecond);
+        return longest_ns;
+      };
+      const auto fill_to = [&](double share) {
+        while (site.client().book().activity().payments_fill < share) site.send_requests(5);
+      };
+      scheduler().pause("spiller");
+      fill_to(0.6);
+      require(find_longest_pause_ns() == 0, "a table with room pauses the journal");
+      fill_to(0.85);
+      const int64_t early_ns = find_longest_pause_ns();
+      require(early_ns > 0 && early_ns < 20'000, "the pause does not begin gently");
+      fill_to(1.1);
+      require(find_longest_pause_ns() == 20'000, "the pause is not at its limit");
+      scheduler().resume("spiller");
+      send_and_index(site, 0);
+      require(find_longest_pause_ns() == 0, "the pause does not end");
     });
     EXPECT_EQ(outcome.violation, "") << hosts;
   }

@@ -6,36 +6,57 @@
 namespace casbook::daemon {
 
 bool BackgroundJob::begin(std::function<void()> work) {
+  CASBOOK_ASSERT(work != nullptr);
   join();
-  const auto body = [this, work = std::move(work)] {
-    work();
-    const std::lock_guard over(mutex_);
-    is_running_ = false;
-  };
   const std::lock_guard lock(mutex_);
-  auto thread = try_start_thread({thread_name_, haste_, body});
-  if (thread) thread_ = std::move(*thread);
-  is_running_ = thread_.joinable();
-  return is_running_;
+  if (!is_serving_) {
+    if (thread_.joinable()) thread_.join();
+    auto thread = try_start_thread({thread_name_, haste_, [this] { serve(); }});
+    if (!thread) return false;
+    thread_ = std::move(*thread);
+    is_serving_ = true;
+  }
+  work_ = std::move(work);
+  changed_.notify_all();
+  return true;
+}
+
+void BackgroundJob::serve() {
+  constexpr std::chrono::seconds kIdleTimeMax{10};
+  const std::string idle_name = std::string(thread_name_) + '~';
+  std::unique_lock lock(mutex_);
+  while (work_) {
+    (void)pthread_setname_np(pthread_self(), thread_name_);
+    lock.unlock();
+    work_();
+    lock.lock();
+    work_ = nullptr;
+    (void)pthread_setname_np(pthread_self(), idle_name.c_str());
+    changed_.notify_all();
+    changed_.wait_for(lock, kIdleTimeMax, [this] { return work_ || must_stop_; });
+  }
+  is_serving_ = false;
 }
 
 void BackgroundJob::join() {
   CASBOOK_ASSERT(thread_.get_id() != std::this_thread::get_id());
-  if (thread_.joinable()) thread_.join();
+  std::unique_lock lock(mutex_);
+  changed_.wait(lock, [this] { return !work_; });
 }
 
 void BackgroundJob::stop() {
   {
     const std::lock_guard lock(mutex_);
     must_stop_ = true;
+    changed_.notify_all();
   }
-  join();
+  if (thread_.joinable()) thread_.join();
   clear_trouble("thread_refused", thread_name_);
 }
 
 bool BackgroundJob::is_running() const {
   const std::lock_guard lock(mutex_);
-  return is_running_;
+  return work_ != nullptr;
 }
 
 bool BackgroundJob::must_stop() const {

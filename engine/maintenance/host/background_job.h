@@ -1,10 +1,13 @@
-// A thread that is started for one piece of background work at a time.
+// A thread for one piece of background work at a time. It lasts while work keeps coming, because
+// the allocator gives the memory of an ending thread back, and the next one would fault it in
+// again. Between two pieces, its name ends with a tilde.
 #pragma once
 
 #include <functional>
 #include <mutex>
 #include <thread>
 
+#include "base/condition.h"
 #include "maintenance/host/threads.h"
 
 namespace casbook::daemon {
@@ -28,11 +31,15 @@ class BackgroundJob {
   bool must_stop() const;
 
  private:
+  void serve();
+
   const char* const thread_name_;
   const Haste haste_;
   std::thread thread_;
-  mutable std::mutex mutex_;  // of the flags
-  bool is_running_ = false;
+  mutable std::mutex mutex_;  // of what follows
+  base::Condition changed_;
+  std::function<void()> work_;  // until it has ended
+  bool is_serving_ = false;
   bool must_stop_ = false;
 };
 

@@ -7,8 +7,8 @@
 #include "commit/executor.h"
 #include "log/durable.h"
 #include "maintenance/host/book_rights.h"
-#include "maintenance/host/history_lag.h"
 #include "maintenance/host/introduction.h"
+#include "maintenance/host/journal_brake.h"
 #include "maintenance/host/troubles.h"
 #include "maintenance/upkeep/kept_limits.h"
 #include "maintenance/upkeep/table_growth.h"
@@ -76,14 +76,14 @@ void ServedArena::begin_service(journal::Storage& storage, uint64_t journal_id,
 void ServedArena::look_after(uint64_t bytes_written, bool may_commit) {
   // A quarantined node is rebuilt from its checkpoints, so no new one may capture the damage.
   if (store().is_replicated() && is_quarantined()) end_checkpoints();
+  Backlog backlog;
   {
     const std::lock_guard lock(mutex_);
     if (checkpoints_) checkpoints_->begin_if_due(bytes_written);
     CASBOOK_ASSERT(!scrub_ || (checkpoints_ && archive_upkeep_));  // They begin and end together.
     if (archive_upkeep_) archive_upkeep_->begin_if_due();
     if (indexing_) indexing_->begin_if_due();
-    history_lag_.store_relaxed(indexing_ ? indexing_->count_lag() : 0);
-    shown_history_lag.store_relaxed(history_lag_.load_relaxed());
+    if (indexing_) backlog.unindexed_records = indexing_->count_lag();
     // The other hosts can replace a damaged entry only until their next checkpoints.
     if (scrub_ && checkpoints_->take_damage() && store().is_replicated()) scrub_->hurry();
     if (const auto lsn = scrub_ ? archive_upkeep_->take_damaged_lsn() : std::nullopt)
@@ -93,7 +93,10 @@ void ServedArena::look_after(uint64_t bytes_written, bool may_commit) {
   const bool commits = may_commit && store().is_leading() && mapping().geometry().is_converted();
   clock_watch_.look(*core(), commits);
   if (commits) hold_expiry_.look();
-  if (spilling_) spilling_->look(commits);
+  if (spilling_) backlog.unspilled_share = spilling_->look(commits);
+  record_pause_ns_.store_relaxed(find_record_pause_ns(backlog));
+  shown_history_lag.store_relaxed(backlog.unindexed_records);
+  shown_record_pause_ns.store_relaxed(record_pause_ns_.load_relaxed());
   term_watch_.look(term());
 }
 
@@ -123,7 +126,7 @@ void ServedArena::end_checkpoints() {
   ended_upkeep = std::move(archive_upkeep_);
   ended_indexing = std::move(indexing_);
   ended_scrub = std::move(scrub_);
-  history_lag_.store_relaxed(0);
+  record_pause_ns_.store_relaxed(0);
 }
 
 void ServedArena::repair_from(PeerRepairs repairs) {
@@ -167,8 +170,7 @@ void ServedArena::await_demand(uint64_t ticket) {
 }
 
 std::chrono::nanoseconds ServedArena::find_pause(uint64_t records) const {
-  return std::chrono::nanoseconds(static_cast<int64_t>(records) *
-                                  find_record_pause_ns(history_lag_.load_relaxed()));
+  return std::chrono::nanoseconds(static_cast<int64_t>(records) * record_pause_ns_.load_relaxed());
 }
 
 void ServedArena::release_up_to(uint64_t lsn) {

@@ -64,7 +64,7 @@ class ServedArena {
   // Sleeps until demand() is notified after `ticket`, or for the flush interval. With
   // journal.spin_us it polls first, unless the book is idle. Only the collector calls it.
   void await_demand(uint64_t ticket);
-  // Returns how long to wait after so many new records, so that the history keeps up with them.
+  // Returns how long to wait after so many new records, so that the background work keeps up.
   std::chrono::nanoseconds find_pause(uint64_t records) const;
   // Allows the ring to overwrite the records before `lsn`.
   void release_up_to(uint64_t lsn);
@@ -100,7 +100,7 @@ class ServedArena {
   std::unique_ptr<SpillScheduler> spilling_;
   bool was_demanded_ = false;  // the collector's last wait was ended by a caller
 
-  base::PrivateAtomic<uint64_t> history_lag_{};  // Relaxed: it only paces the journal.
+  base::PrivateAtomic<int64_t> record_pause_ns_{};  // Relaxed: it only paces the journal.
   std::mutex releasing_;
   std::optional<log::Follower> follower_;
   mutable std::mutex mutex_;  // guards the members below

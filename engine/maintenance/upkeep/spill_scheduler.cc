@@ -20,7 +20,7 @@ namespace {
 // A book whose tables have room to spare never spills. Once a book does, it spills earlier,
 // which leaves more room for bursts.
 constexpr double kFirstSpillShare = 0.7;
-constexpr double kSpillShare = 0.4;
+constexpr double kSpillShare = 0.5;
 constexpr int64_t kSpillRetryNs = 1'000'000'000;
 constexpr int64_t kCompactionRestNs = 1'000'000'000;
 // A failed merge or repair may have taken much time and room.
@@ -78,37 +78,36 @@ void SpillScheduler::repair_from(FetchRuns fetch) {
   fetch_ = std::move(fetch);
 }
 
-bool SpillScheduler::is_spill_due(const book::SpillState& state) {
-  const commit::Store& store = core_->store;
-  const uint64_t end = log::log_end(store);
-  if (std::exchange(sampled_end_, end) == end) return false;
-  const double share = state.begun == 0 ? kFirstSpillShare : kSpillShare;
-  const bool is_due =
-      book::estimate_id_share(store) >= share || estimate_hold_share(*core_) >= share;
-  if (is_due) sampled_end_ = 0;  // The commit may fail.
-  return is_due;
+// Returns the share of the fuller table that a spill would free.
+double SpillScheduler::estimate_share() {
+  if (const uint64_t end = log::log_end(core_->store); end != sampled_.first)
+    sampled_ = {end, std::max(book::estimate_id_share(core_->store), estimate_hold_share(*core_))};
+  return sampled_.second;
 }
 
-void SpillScheduler::look(bool may_commit) {
+double SpillScheduler::look(bool may_commit) {
   const std::unique_lock lock(mutex_, std::try_to_lock);
-  if (!lock || is_stopped_) return;
+  if (!lock || is_stopped_) return 0;
   const api::Core& core = *core_;
   book::SpillState state = book::read_spill_state(core.store, core.tables);
-  if (may_commit && book::can_spill(core.store)) {
+  const bool is_in_charge = may_commit && book::can_spill(core.store);
+  if (is_in_charge) {
     const uint64_t covered = ids_.state().published.covered;
     if (state.is_under_way() && covered >= state.begun) {
       commit_in_own_session(core, [&](auto& writer) { end_spill(writer, core.tables, covered); });
       state = book::read_spill_state(core.store, core.tables);
     }
-    if (!state.is_under_way() && is_spill_due(state)) {
+    const double due_share = state.begun == 0 ? kFirstSpillShare : kSpillShare;
+    if (!state.is_under_way() && estimate_share() >= due_share) {
       commit_in_own_session(core, [&](auto& writer) { begin_spill(writer, core.tables); });
       arena::notify(core.store.own_event(arena::kDemandEvent));
     }
   }
-  if (state.begun == 0) return;
+  if (state.begun == 0) return 0;
   begin_writing(state, false);
   if (!compactor_.is_running() && base::monotonic_ns() >= next_compaction_ns_)
     compactor_.begin([this, fetch = fetch_] { maintain_runs(fetch); });
+  return is_in_charge && state.is_under_way() ? estimate_share() : 0;
 }
 
 // A run is written only for a commit that no failover undoes.

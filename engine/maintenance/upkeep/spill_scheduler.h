@@ -22,8 +22,9 @@ class SpillScheduler {
   SpillScheduler(const SpillScheduler&) = delete;
   SpillScheduler& operator=(const SpillScheduler&) = delete;
 
-  // Takes the next step of a spill, and begins the background work that is due.
-  void look(bool may_commit);
+  // Takes the next step of a spill, and begins the background work that is due. Returns
+  // Backlog::unspilled_share.
+  double look(bool may_commit);
   // Returns false if a follower has to wait with this entry until it has written its own run.
   bool may_apply(std::span<const std::byte> body);
   void repair_from(FetchRuns fetch);
@@ -31,7 +32,7 @@ class SpillScheduler {
   void stop();
 
  private:
-  bool is_spill_due(const book::SpillState& state);
+  double estimate_share();
   void begin_writing(const book::SpillState& state, bool is_known_durable);
   void write_run();
   void maintain_runs(const FetchRuns& fetch);
@@ -44,7 +45,7 @@ class SpillScheduler {
   spill::IdStore ids_;
   std::mutex mutex_;  // of the next three, and of calls that begin or stop a job
   FetchRuns fetch_;
-  uint64_t sampled_end_ = 0;
+  std::pair<uint64_t, double> sampled_{};  // the end of the log, and estimate_share() there
   bool is_stopped_ = false;
   // Each job owns its own of these while it runs.
   int64_t next_write_ns_ = 0;

@@ -17,7 +17,7 @@
 #include "book/spill/spill_view.h"
 #include "daemon/metrics/certificate_watch.h"
 #include "lease/listing.h"
-#include "maintenance/host/history_lag.h"
+#include "maintenance/host/journal_brake.h"
 #include "maintenance/host/troubles.h"
 #include "maintenance/upkeep/disk_forecast.h"
 #include "shared/lease_holders.h"
@@ -218,10 +218,11 @@ void add_journal(Figures& figures, const JournalStatus& status, const arena::Jou
                         arena::read_durations(lines.sync));
   figures.add_durations("durable_wait_seconds", "Time that a caller waited for the level durable",
                         arena::read_durations(lines.wait));
-  const uint64_t lag = shown_history_lag.load_relaxed();
-  figures.add("history_lag_records", "Durable records that await the index and the archive", lag);
-  figures.add("history_pause_seconds", "Pause of the journal for each record, because of that lag",
-              static_cast<double>(find_record_pause_ns(lag)) / 1e9);
+  figures.add("history_lag_records", "Durable records that await the index and the archive",
+              shown_history_lag.load_relaxed());
+  figures.add("history_pause_seconds",
+              "Pause of the journal for each record, because background work is behind",
+              static_cast<double>(shown_record_pause_ns.load_relaxed()) / 1e9);
   if (const auto backup_ms = backup::read_backup_time(status.directory))
     figures.add("backup_age_seconds",
                 "Time since a backup from this host last had all durable payments",

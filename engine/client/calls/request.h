@@ -1,6 +1,7 @@
 // A request of the client, with what its attempts have found out.
 #pragma once
 
+#include <list>
 #include <map>
 #include <thread>
 
@@ -97,6 +98,7 @@ struct Request {
   std::unique_ptr<Error> obstacle_;  // of the last attempt that is over
   PlaceIn<uint64_t> open_;
   PlaceIn<int64_t> paused_;
+  std::optional<std::list<RequestPtr>::iterator> held_back_;
   PlaceIn<std::pair<std::string, std::string>> of_owner_;
   // What waits for this request: an acquisition for the release of its attempt in doubt, or a
   // capture for the lookup of its hold.

@@ -12,6 +12,8 @@ namespace casbook::client {
 namespace {
 
 constexpr int64_t kRetryPauseNsMax = 100 * base::kNsPerMs;
+constexpr int64_t kProbePauseNsMax = 16 * base::kNsPerMs;
+constexpr int64_t kHeldBackNsMax = 1000 * base::kNsPerMs;
 constexpr int64_t kPollPauseNsMax = 20 * base::kNsPerMs;  // between the attempts of a wait
 constexpr int64_t kSweepPauseNsMin = 2 * base::kNsPerMs;  // A sweep visits all open requests.
 
@@ -30,6 +32,12 @@ bool is_long_scan(const std::string& from, const std::string& to) {
 }
 
 bool has_caller(const Request& request) { return request.tag || request.waiter; }
+
+bool is_transfer_under_backpressure(const Request& request) {
+  const auto& [result, verdict] = request.last;
+  return verdict == Verdict::repeat && result.error().code == Code::backpressure &&
+         is_one_of<Transfer, Linked>(request.asked);
+}
 
 }  // namespace
 
@@ -106,6 +114,7 @@ void RequestQueue::settle(const RequestPtr& request, int64_t now_ns) {
   CASBOOK_ASSERT(request->is_running_);
   request->is_running_ = false;
   Attempt& last = request->last;
+  if (request == probe_ && !is_transfer_under_backpressure(*request)) resume_held_back();
   const bool acquires = is_one_of<AcquireLease>(request->asked);
   running_acquisitions_ -= acquires;
   if (acquires && try_settle_acquisition(request, now_ns)) return;
@@ -120,6 +129,7 @@ void RequestQueue::settle(const RequestPtr& request, int64_t now_ns) {
       (last.result.error().reason == base::Reason::stale_stamp && request->repeat_count % 8 != 0))
     return start(request);
   request->obstacle_ = std::make_unique<Error>(last.result.error());
+  if (is_transfer_under_backpressure(*request)) return hold_back(request, now_ns);
   pause(request, kRetryPauseNsMax, now_ns);
 }
 
@@ -199,15 +209,24 @@ void RequestQueue::end(const RequestPtr& request, Resolved<AnyAnswer>&& outcome)
   ended_.push_back(request);
   request->has_ended.store_release(true);  // [request-ended] before its caller learns of the end
   request->outcome = std::move(outcome);
-  if (request->paused_) paused_.erase(*std::exchange(request->paused_, std::nullopt));
+  end_pause(*request);
+  if (request == probe_) {
+    probe_.reset();
+    probe_due_ns_ = 0;
+  }
   if (request->of_owner_) of_owners_.erase(*std::exchange(request->of_owner_, std::nullopt));
   open_.erase(*std::exchange(request->open_, std::nullopt));
   if (const RequestPtr step = request->step_.lock(); step && step->open_)
     end(step, unresolved({Code::wait_cancelled}));
 }
 
+void RequestQueue::end_pause(Request& request) {
+  if (request.paused_) paused_.erase(*std::exchange(request.paused_, std::nullopt));
+  if (request.held_back_) held_back_.erase(*std::exchange(request.held_back_, std::nullopt));
+}
+
 void RequestQueue::pause_until(const RequestPtr& request, int64_t due_ns) {
-  if (request->paused_) paused_.erase(*std::exchange(request->paused_, std::nullopt));
+  end_pause(*request);
   request->paused_ = paused_.emplace(due_ns, request);
 }
 
@@ -216,6 +235,34 @@ void RequestQueue::pause(const RequestPtr& request, int64_t pause_ns_max, int64_
   int64_t& pause_ns = request->pause_ns_;
   pause_ns = std::min(std::max(2 * pause_ns, base::kNsPerMs), pause_ns_max);
   pause_until(request, now_ns - now_ns % pause_ns + pause_ns);
+}
+
+void RequestQueue::hold_back(const RequestPtr& transfer, int64_t now_ns) {
+  pause_until(transfer, now_ns - now_ns % kHeldBackNsMax + kHeldBackNsMax);
+  transfer->held_back_ = held_back_.insert(held_back_.end(), transfer);
+  if (transfer == probe_) probe_.reset();
+  if (probe_ || probe_due_ns_ != kNever) return;
+  probe_pause_ns_ = std::clamp(2 * probe_pause_ns_, base::kNsPerMs, kProbePauseNsMax);
+  probe_due_ns_ = now_ns + probe_pause_ns_;
+}
+
+void RequestQueue::start_probe() {
+  CASBOOK_ASSERT(!probe_);
+  probe_due_ns_ = kNever;
+  if (held_back_.empty()) return;
+  probe_ = held_back_.front();
+  end_pause(*probe_);
+  start(probe_);
+}
+
+void RequestQueue::resume_held_back() {
+  probe_.reset();
+  probe_pause_ns_ = 0;
+  while (!held_back_.empty()) {
+    const RequestPtr transfer = held_back_.front();
+    end_pause(*transfer);
+    start(transfer);
+  }
 }
 
 void RequestQueue::cancel(const RequestPtr& request, Error error, int64_t now_ns) {
@@ -277,15 +324,17 @@ void RequestQueue::advance(int64_t now_ns) {
     next_sweep_ns_ = std::max(earliest_ns, now_ns + kSweepPauseNsMin);
     for (const RequestPtr& request : overdue) cancel(request, explain_timeout(*request), now_ns);
   }
+  if (now_ns >= probe_due_ns_) start_probe();
   while (!paused_.empty() && paused_.begin()->first <= now_ns) {
-    const RequestPtr request = std::move(paused_.extract(paused_.begin()).mapped());
-    request->paused_.reset();
+    const RequestPtr request = paused_.begin()->second;
+    end_pause(*request);
     is_one_of<AcquireLock>(request->asked) ? continue_lock(request, now_ns) : start(request);
   }
 }
 
 int64_t RequestQueue::next_due_ns() const {
-  return std::min(next_sweep_ns_, paused_.empty() ? kNever : paused_.begin()->first);
+  return std::min(
+      {next_sweep_ns_, probe_due_ns_, paused_.empty() ? kNever : paused_.begin()->first});
 }
 
 }  // namespace casbook::client

@@ -10,6 +10,9 @@
 //  3. The waiters for a lease do not line up here. A backend keeps them in the book's line.
 //  4. No backend gets a capture without its debit, except to end its attempts.
 //  5. No backend gets a lock, but only the acquisition or release of each of its leases.
+//  6. Transfers that have met backpressure take turns to probe for each other, one at a time. Any
+//     other result of a probe resumes them all. Each is also tried once a second, because it may
+//     have another cause than the others. A first attempt is never held back.
 #pragma once
 
 #include "client/calls/backend.h"
@@ -49,6 +52,10 @@ class RequestQueue {
   void start(const RequestPtr& request);
   void pause_until(const RequestPtr& request, int64_t due_ns);
   void pause(const RequestPtr& request, int64_t pause_ns_max, int64_t now_ns);
+  void end_pause(Request& request);
+  void hold_back(const RequestPtr& transfer, int64_t now_ns);
+  void start_probe();
+  void resume_held_back();
   void admit_acquisition(const RequestPtr& request, const AcquireLease& claim);
   RequestPtr start_release(const HoldingPtr& lease, int64_t now_ns);
   void start_hold_lookup(const RequestPtr& capture, AnyRequest read);
@@ -68,6 +75,10 @@ class RequestQueue {
 
   std::multimap<uint64_t, RequestPtr> open_;  // by tag
   std::multimap<int64_t, RequestPtr> paused_;
+  std::list<RequestPtr> held_back_;  // They are also paused. The next probe is the first.
+  RequestPtr probe_;                 // while it is running
+  int64_t probe_due_ns_ = kNever;
+  int64_t probe_pause_ns_ = 0;
   std::multimap<std::pair<std::string, std::string>, RequestPtr> of_owners_;  // by name and owner
   HeldLeases leases_;
   size_t running_acquisitions_ = 0;

@@ -59,6 +59,62 @@ TEST_F(ClientQueue, AsksAgainForALockWhileTheBookIsFullAndItsWaitLasts) {
   EXPECT_TRUE(queue_.is_idle());
 }
 
+class ClientQueueUnderBackpressure : public ClientQueue {
+ protected:
+  ClientQueueUnderBackpressure() {
+    for (RequestPtr& request : refused_) request = start(sale());
+    for (const RequestPtr& request : queue_.take_started()) settle(request, Code::backpressure);
+  }
+
+  void settle(const RequestPtr& request, Result<AnyAnswer> result) {
+    request->last = make_attempt(std::move(result));
+    queue_.settle(request, now_ns_);
+  }
+
+  std::vector<RequestPtr> advance_to_next_due() {
+    queue_.advance(now_ns_ = std::max(now_ns_, queue_.next_due_ns()));
+    return queue_.take_started();
+  }
+
+  std::vector<RequestPtr> refused_ = std::vector<RequestPtr>(50);
+};
+
+TEST_F(ClientQueueUnderBackpressure, ProbesWithEachTransferInTurnAndThenResumesAll) {
+  for (size_t i = 0; i < 20; ++i) {
+    ASSERT_EQ(advance_to_next_due(), std::vector{refused_[i]});
+    settle(refused_[i], Code::backpressure);
+  }
+  EXPECT_LT(now_ns_, 20 * 16 * kMs);
+  settle(advance_to_next_due().at(0), AnyAnswer(Paid{}));
+  const auto resumed = queue_.take_started();
+  EXPECT_EQ(resumed.size(), refused_.size() - 1);
+  for (const RequestPtr& request : resumed) settle(request, AnyAnswer(Paid{}));
+  EXPECT_TRUE(queue_.is_idle());
+}
+
+TEST_F(ClientQueueUnderBackpressure, HoldsBackNoFirstAttempt) {
+  const RequestPtr fresh = start(sale());
+  EXPECT_EQ(queue_.take_started(), std::vector{fresh});
+}
+
+TEST_F(ClientQueueUnderBackpressure, TriesEachTransferOnceASecondBesideAProbeThatHangs) {
+  ASSERT_EQ(advance_to_next_due().size(), 1U);
+  EXPECT_EQ(advance_to_next_due().size(), refused_.size() - 1);
+  EXPECT_EQ(now_ns_, 1000 * kMs);
+}
+
+TEST_F(ClientQueueUnderBackpressure, ReplacesACancelledProbeAndSkipsEndedTransfers) {
+  const RequestPtr probe = advance_to_next_due().at(0);
+  queue_.cancel(*refused_[1]->tag, now_ns_);
+  queue_.cancel(*probe->tag, now_ns_);
+  EXPECT_EQ(advance_to_next_due(), std::vector{refused_[2]});
+  EXPECT_LT(now_ns_, 20 * kMs);
+  settle(probe, Code::backpressure);
+  queue_.advance(now_ns_ + 11'000 * kMs);
+  EXPECT_TRUE(queue_.is_idle());
+  EXPECT_EQ(refused_.back()->outcome.value().error().code, Code::backpressure);
+}
+
 Transfer capture_without_debit() { return Transfer::capture("2", "EUR", "1").credit("b", "0.25"); }
 
 TEST_F(ClientQueue, TakesTheDebitOfALateCaptureFromTheRecordOfItsHold) {

@@ -33,7 +33,7 @@ struct CreateOptions {
   std::string directory = "/dev/shm";
   uint64_t accounts = 1024;
   // Payment IDs in memory: numbers, UUIDs, ULIDs, and texts of up to 16 bytes. A longer text counts
-  // as five. A daemon moves older IDs to disk. Without one, a full book refuses new IDs.
+  // as three. A daemon moves older IDs to disk. Without one, a full book refuses new IDs.
   uint64_t payments = 100'000;
   uint64_t leases = 256;               // held at one time
   uint64_t ledgers = 64;

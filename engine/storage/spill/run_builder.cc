@@ -26,7 +26,6 @@ constexpr size_t kNumberBlocksMax = 4096;
 // An ID that is dated further ahead of its commit would make the current dates suspect.
 constexpr int64_t kDateAheadMsMax = 1000;
 constexpr size_t kPrefetchDistance = 8;
-constexpr size_t kShortEntryWords = 5;  // Even these often span two cache lines.
 constexpr size_t kAddsBetweenChecks = 1 << 16;
 constexpr size_t kChunkWords = 1 << 15;
 
@@ -104,7 +103,7 @@ Result<void> RunBuilder::write(journal::Storage& storage, const std::string& pur
   for (size_t i = 0; i < places.size(); ++i) {
     const uint64_t* const later = places[std::min(i + kPrefetchDistance, places.size() - 1)].words;
     base::prefetch(later);
-    base::prefetch(later + kShortEntryWords - 1);
+    base::prefetch(later + SpillEntry::kShortIdWords - 1);  // Even those often span two lines.
     uint64_t* const entry = places[i].words;
     if (needs_filter(SpillEntry(entry), running)) *entry |= SpillEntry::kFilteredBit;
     if (auto added = writer.add(SpillEntry(entry), places[i].hash); !added) return added;

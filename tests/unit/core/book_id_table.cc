@@ -204,10 +204,10 @@ TEST_F(TableFill, LeavesRoomForATenthMoreLongIdsThanPromised) {
 }
 
 TEST_F(TableFill, IsReportedForShortIdsToo) {
-  EXPECT_EQ(status().payments_max, 5 * kLongIds);
+  EXPECT_EQ(status().payments_max, 3 * kLongIds);
   EXPECT_EQ(status().payments_max_long_ids, kLongIds);
   EXPECT_EQ(status().payments_fill, 0);
-  for (uint64_t i = 0; i < 2 * kLongIds; ++i) ASSERT_EQ(pay(number()), kDone);
+  for (uint64_t i = 0; i < 3 * kLongIds * 4 / 10; ++i) ASSERT_EQ(pay(number()), kDone);
   EXPECT_NEAR(status().payments_fill, 0.4, 0.05);
   EXPECT_NEAR(book_.book.activity().payments_fill, 0.4, 0.05);
 }
@@ -218,12 +218,12 @@ using TableFillWithSpills = TableOf<SpilledBook, 500>;
 TEST_F(TableFillWithSpills, CountsOnlyIdsThatAreNotOnDisk) {
   for (int i = 0; i < 100; ++i) ASSERT_EQ(pay(number()), kDone);
   for (int i = 0; i < 10; ++i) ASSERT_EQ(pay(long_id()), kDone);
-  EXPECT_DOUBLE_EQ(book::estimate_id_share(below_.store), 0.3);
+  EXPECT_DOUBLE_EQ(book::estimate_id_share(below_.store), 0.26);
   book_.spill();
   EXPECT_EQ(book::estimate_id_share(below_.store), 0);
   EXPECT_EQ(status().payment_entries, 120u);
   ASSERT_EQ(pay(long_id()), kDone);
-  EXPECT_DOUBLE_EQ(book::estimate_id_share(below_.store), 0.01);
+  EXPECT_DOUBLE_EQ(book::estimate_id_share(below_.store), 0.006);
 }
 
 // The cells that a stored journal names after a resize stand where this plan puts them.

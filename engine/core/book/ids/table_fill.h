@@ -1,6 +1,6 @@
 // Estimates how full the table of payment IDs is.
 //
-// A long ID takes two entries of a bucket and can leave one unusable, so it counts as five. With
+// A long ID takes two entries of a bucket and can leave one unusable, so it counts as three. With
 // that weight, a table at its configured capacity refuses fewer than one ID in a million.
 #pragma once
 
@@ -8,7 +8,7 @@
 
 namespace casbook::book {
 
-constexpr uint64_t kLongIdWeight = 5;
+constexpr uint64_t kLongIdWeight = 3;
 
 // A quick estimate takes some 100 us, and a close one a few milliseconds.
 enum class SampledBuckets : uint64_t { quick = 256, close = 8192 };

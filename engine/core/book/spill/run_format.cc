@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/error.h"
+#include "base/inlining.h"
 #include "book/ids/id_home.h"
 
 namespace casbook::book {
@@ -32,7 +33,7 @@ std::string id_runs_path(const std::string& journal_directory) {
 
 int64_t SpillEntry::time_ms() const { return answer_time(words_[0]); }
 
-uint64_t SpillEntry::hash(uint64_t hash_seed) const {
+[[CASBOOK_FLATTEN]] uint64_t SpillEntry::hash(uint64_t hash_seed) const {
   return is_id() ? hash_spilled_id(form(), hash_seed) : words_[2];
 }
 

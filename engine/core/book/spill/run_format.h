@@ -47,6 +47,7 @@ class SpillEntry {
   static constexpr uint64_t kFilteredBit = 1;
   static constexpr uint8_t kEndedHoldKind = 6;
   static constexpr uint8_t kRefundSumsKind = 7;  // also for blocks of files
+  static constexpr size_t kShortIdWords = 5;
   static constexpr size_t kSpilledCellWords = 14;
   static constexpr size_t kCellEntryWords = 4 + kSpilledCellWords;
 
@@ -57,7 +58,9 @@ class SpillEntry {
   bool is_filtered() const { return words_[0] & kFilteredBit; }
   uint64_t position() const { return words_[1]; }
   int64_t time_ms() const;
-  size_t size() const { return !is_id() ? kCellEntryWords : (words_[0] >> 3 & 63) > 16 ? 8 : 5; }
+  size_t size() const {
+    return !is_id() ? kCellEntryWords : (words_[0] >> 3 & 63) > 16 ? 8 : kShortIdWords;
+  }
   std::span<const uint64_t> words() const { return {words_, size()}; }
   uint64_t hash(uint64_t hash_seed) const;
 

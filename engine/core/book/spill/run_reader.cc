@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include <fcntl.h>
+#include <boost/container/static_vector.hpp>
 
 #include "arena/bad_block.h"
 #include "arena/local_socket.h"
@@ -19,7 +20,7 @@ constexpr int64_t kPageTimeoutNs = 1'000'000'000;
 // After this many probes the search bisects, so that skewed hashes cannot make it linear.
 constexpr uint32_t kInterpolationsMax = 6;
 constexpr uint64_t kPagesInScan = 64;
-constexpr uint64_t kEntriesBetweenChecks = 1 << 16;
+constexpr uint64_t kPagesBetweenChecks = 8 * kPagesInScan;
 
 // The pages that may be the first to end with at least a certain hash, and the hashes around them.
 struct PageBounds {
@@ -34,6 +35,17 @@ struct PageBounds {
     return std::min(low + offset, high - 1);
   }
 };
+
+// An entry does not store its hash, so a bisection is cheaper than hashing every entry.
+void visit_hashes(const RunPage& page, HashRange hashes, const RunHeader& run,
+                  const RunReader::Visit& visit) {
+  boost::container::static_vector<SpillEntry, kRunPageWords / SpillEntry::kShortIdWords> entries;
+  page.for_each([&](const SpillEntry& entry) { entries.push_back(entry); });
+  const auto hash_of = [&](const SpillEntry& entry) { return entry.hash(run.hash_seed); };
+  for (auto entry = std::ranges::lower_bound(entries, hashes.first, {}, hash_of);
+       entry != entries.end() && hash_of(*entry) <= hashes.last; ++entry)
+    if (run.summary.range.has(entry->position())) visit(*entry);
+}
 
 Result<arena::OsFile> connect_for_pages(const std::string& book_path) {
   return arena::connect_to_daemon(arena::history_socket_path(book_path), book_path);
@@ -139,22 +151,25 @@ Result<void> RunReader::find(HashRange hashes, const Visit& visit) const {
   }
   for (uint64_t number = bounds.low; number <= header_.pages; ++number) {
     if (auto turned = turn_to(number); !turned) return turned;
-    page.for_each([&](const SpillEntry& entry) {
-      if (hashes.has(entry.hash(header_.hash_seed)) && range().has(entry.position())) visit(entry);
-    });
+    visit_hashes(page, hashes, header_, visit);
     if (page.last_hash > hashes.last) break;
   }
   return {};
 }
 
 Result<void> RunReader::scan(const Visit& visit, const std::function<bool()>& must_stop) const {
-  RunCursor cursor(*this);
-  for (uint64_t count = 0;; ++count) {
-    if (count % kEntriesBetweenChecks == 0 && must_stop && must_stop()) return Code::wait_cancelled;
-    if (auto advanced = cursor.advance(); !advanced) return advanced;
-    if (cursor.is_done()) return {};
-    visit(cursor.entry());
+  std::vector<RunPage> pages(std::min(kPagesInScan, header_.pages));
+  for (uint64_t first = 1; first <= header_.pages; first += kPagesInScan) {
+    const bool is_check_due = first % kPagesBetweenChecks == 1;
+    if (is_check_due && must_stop && must_stop()) return Code::wait_cancelled;
+    const auto some = std::span(pages).first(std::min(kPagesInScan, header_.pages + 1 - first));
+    if (auto sound = read(first, some); !sound) return sound;
+    for (const RunPage& page : some)
+      page.for_each([&](const SpillEntry& entry) {
+        if (range().has(entry.position())) visit(entry);
+      });
   }
+  return {};
 }
 
 Result<void> RunCursor::read_more() {

@@ -4,6 +4,7 @@
 
 #include "log/block_space.h"
 #include "log/durable.h"
+#include "log/packed_copy.h"
 #include "log/payment_words.h"
 
 namespace casbook::log {
@@ -18,23 +19,33 @@ bool is_above_floor(const commit::Store& store, uint64_t lsn) {
   return store.control().retention.lo.load_acquire() <= lsn;
 }
 
+bool try_open_copy(EncodedRecord& copy, std::span<const std::byte>* packed_item) {
+  if (!is_packed_copy(copy.words[1])) return is_record(copy.span());
+  const std::span<const std::byte> item = find_item(copy.span());
+  if (item.empty()) return false;
+  if (!packed_item) return unpack_record(item, copy.position(), copy);
+  *packed_item = item;
+  return true;
+}
+
 // From its block. `moved`: overwritten while it was copied.
-Try fetch_copy(const commit::Store& store, uint64_t lsn, uint64_t where, EncodedRecord& record) {
+Try fetch_copy(const commit::Store& store, uint64_t lsn, uint64_t where, EncodedRecord& record,
+               std::span<const std::byte>* packed_item) {
   uint64_t words_max = 0;
   const base::AtomicU64* source = find_record_words(store, where, words_max);
   if (!source) return is_above_floor(store, lsn) ? Try::damaged : Try::moved;
   uint64_t* const words = record.words;
   words[0] = source[0].load_relaxed();
   words[1] = source[1].load_relaxed();
-  const uint32_t count = encoded_words(words[1]);
+  const uint32_t count = count_copy_words(words[1]);
   const bool fits = count != 0 && count <= words_max;
   for (uint32_t i = 2; fits && i < count; ++i) words[i] = source[i].load_relaxed();
   // [floor] Fence: the bytes before the floor.
   base::acquire_fence();
   if (!is_above_floor(store, lsn)) return Try::moved;
   record.count = count;
-  if (!fits || !is_record(record.span()) || record.position().lsn() != lsn) return Try::damaged;
-  return Try::got;
+  const bool is_sound = fits && record.position().lsn() == lsn && try_open_copy(record, packed_item);
+  return is_sound ? Try::got : Try::damaged;
 }
 
 // From the descriptor that the log slot names. `moved`: recycled, so a copy exists by now.
@@ -90,7 +101,7 @@ void make_mark_record(uint64_t lsn, uint64_t mark, EncodedRecord& encoded) {
 
 // Relaxed: a stale place fetches lines in vain.
 void prefetch_copy(const commit::Store& store, uint64_t lsn) {
-  constexpr uint64_t kUsualRecordWords = 112;  // of a hold or a capture
+  constexpr uint64_t kUsualRecordWords = 48;  // of a hold or a capture
   constexpr uint64_t kLineWords = commit::kUnitBytes / sizeof(uint64_t);
   const commit::IndexSlot& index = store.index(lsn);
   if (index.lo.load_relaxed() != lsn) return;
@@ -102,7 +113,8 @@ void prefetch_copy(const commit::Store& store, uint64_t lsn) {
 
 }  // namespace
 
-Fetch fetch_encoded(const commit::Store& store, uint64_t lsn, EncodedRecord& record) {
+Fetch fetch_encoded(const commit::Store& store, uint64_t lsn, EncodedRecord& record,
+                    std::span<const std::byte>* packed_item) {
   bool was_recycled = false;
   // Progress: another round means that the record was copied or the floor passed it meanwhile.
   for (;;) {
@@ -116,7 +128,7 @@ Fetch fetch_encoded(const commit::Store& store, uint64_t lsn, EncodedRecord& rec
     if (indexed > lsn && !base::mutated(base::Mutant::reader_skips_floor))
       return lapped(store, lsn);
     if (indexed == lsn) {
-      const Try result = fetch_copy(store, lsn, where, record);
+      const Try result = fetch_copy(store, lsn, where, record, packed_item);
       if (result == Try::moved) return Fetch::overrun;
       return result == Try::got ? Fetch::got : Fetch::damaged;
     }
@@ -182,7 +194,7 @@ std::optional<Kind> peek_kind(const commit::Store& store, uint64_t lsn) {
 }
 
 void prefetch_next_records(const commit::Store& store, uint64_t lsn) {
-  constexpr uint64_t kAhead = 6;
+  constexpr uint64_t kAhead = 12;
   // Relaxed: a stale reference fetches lines in vain.
   const commit::LogSlot& slot = store.slot(lsn + kAhead);
   const uint64_t reference = slot.hi.load_relaxed();

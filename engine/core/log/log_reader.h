@@ -14,8 +14,10 @@ enum class Fetch { got, end, overrun, damaged };
 // The record at `lsn`: from the ring when it is copied, else from its descriptor. Marks come as
 // records without changes, of kind seal or open. Lock-free.
 Fetch fetch(const commit::Store& store, uint64_t lsn, Record& record);
-// The same as words, for those who pass it on.
-Fetch fetch_encoded(const commit::Store& store, uint64_t lsn, EncodedRecord& record);
+// The same as words, for those who pass it on. With `packed_item`, a packed copy stays as it is in
+// `record`, and that gets its item.
+Fetch fetch_encoded(const commit::Store& store, uint64_t lsn, EncodedRecord& record,
+                    std::span<const std::byte>* packed_item = nullptr);
 // Asks for the cache lines of a payment record some way behind `lsn`, for a reader that goes on in
 // order.
 void prefetch_next_records(const commit::Store& store, uint64_t lsn);

@@ -2,6 +2,7 @@
 
 #include "base/trace.h"
 #include "log/follower.h"
+#include "log/packed_copy.h"
 
 namespace casbook::log {
 
@@ -109,17 +110,24 @@ bool LogWriter::publish(uint64_t lsn, uint64_t where) {
 // Crash windows: R1 room reserved, nothing written: wasted. R2 bytes written, not published:
 // wasted, and the slot's next owner copies again. R3 published: done.
 bool LogWriter::publish_record(const RecordImage& image, uint64_t lsn) {
-  const uint32_t bytes = image.words() * 8;
+  PackedCopy packer;
+  const std::span<const uint64_t> packed = packer.pack(image);
+  using Pieces = std::array<std::span<const uint64_t>, 3>;
+  const Pieces pieces =
+      packed.empty() ? Pieces{image.head, image.changes, image.notes} : Pieces{packed};
+  const auto bytes = static_cast<uint32_t>(packed.empty() ? image.words() * 8 : packed.size_bytes());
   const BlockSpace::Room room = blocks_.reserve(bytes, lsn);
   if (!room.words) return false;
   const bool is_early = base::mutated(Mutant::publish_before_bytes) && publish(lsn, room.where);
   base::AtomicU64* to = room.words;
-  const std::span<const uint64_t> pieces[] = {image.head, image.changes, image.notes};
 #pragma GCC unroll 3
   for (const auto piece : pieces) {
     base::store_words_relaxed(to, piece.data(), static_cast<uint32_t>(piece.size()));
     to += piece.size();
   }
+  // The next record mostly has a similar size. An address beyond the block does no harm.
+  for (uint32_t ahead = commit::kUnitBytes; ahead <= bytes; ahead += commit::kUnitBytes)
+    base::prefetch_for_write(reinterpret_cast<const std::byte*>(to) + ahead);
   base::fault_point(FaultPoint::record_before_publish);
   const bool is_published = is_early || publish(lsn, room.where);
   if (!is_published || base::mutated(Mutant::reserve_after_publish)) blocks_.give_back(bytes);

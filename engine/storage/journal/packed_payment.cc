@@ -7,7 +7,7 @@
 
 #include "base/assert.h"
 #include "base/inlining.h"
-#include "journal/packed_record.h"
+#include "log/packed_record.h"
 
 namespace casbook::journal {
 
@@ -56,7 +56,7 @@ std::byte* put_numbers(const std::array<uint64_t, kCount>& numbers, std::byte* c
   std::byte* to = begin + kCount / 2;
 #pragma GCC unroll 16
   for (size_t i = 0; i < kCount; ++i) {
-    const auto length = uint64_t{count_significant_bytes(numbers[i])};
+    const auto length = uint64_t{log::count_significant_bytes(numbers[i])};
     lengths |= length << 4 * i;
     std::memcpy(to, &numbers[i], sizeof(uint64_t));
     to += length;

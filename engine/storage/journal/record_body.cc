@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
-#include "journal/packed_record.h"
+#include "log/packed_record.h"
 
 namespace casbook::journal {
 
@@ -79,8 +79,8 @@ bool BodyWriter::accept(Position position, size_t end, size_t bytes_max) {
 bool BodyWriter::add(std::span<const uint64_t> record, size_t bytes_max) {
   CASBOOK_ASSERT(record.size() >= log::kRecordHeadWords);
   if (used_ > room_.size()) return false;
-  PackedRecordRoom scratch;
-  const auto item = pack_record(record, scratch);
+  log::PackedRecordRoom scratch;
+  const auto item = log::pack_record(record, scratch);
   if (item.size() <= record.size_bytes()) return add_item(item, {record[2]}, bytes_max);
   std::byte* const at = room_.data() + used_;
   const size_t zeros = count_zeros_before_record(at);
@@ -94,12 +94,15 @@ bool BodyWriter::add(const commit::PaymentImage& payment, uint64_t lsn, size_t b
   CASBOOK_ASSERT(commit::has_places(paid_, payment));
   if (used_ + packed_bytes_max(payment.words) > room_.size()) return false;
   const Position position = Position::of(commit::term_of(payment.words), lsn);
-  PaymentCoder coder = coder_;
-  const size_t bytes = coder.encode(payment, position, room_.subspan(used_));
-  if (!accept(position, used_ + bytes, bytes_max)) return false;
-  coder_ = coder;
+  const std::span<std::byte> rest = room_.subspan(used_);
+  // The disk has last read this memory, so it is in no cache.
+  if (constexpr size_t kAhead = 512; rest.size() > kAhead) base::prefetch_for_write(&rest[kAhead]);
+  const PaymentCoder before = coder_;
+  if (!accept(position, used_ + coder_.encode(payment, position, rest), bytes_max)) {
+    coder_ = before;
+    return false;
+  }
   has_placed_ |= is_placed(payment);
-
   return true;
 }
 
@@ -185,8 +188,8 @@ bool BodyReader::next(BodyRecord& record) {
 
 bool BodyReader::skip(BodyRecord& record) {
   if (!paid_ || has_failed_ || rest_.empty() || rest_[0] == std::byte{}) return next(record);
-  if (rest_[0] == kPackedRecordMark) {
-    const size_t bytes = find_packed_record(rest_).size();
+  if (rest_[0] == log::kPackedRecordMark) {
+    const size_t bytes = log::find_packed_record(rest_).size();
     has_failed_ = bytes == 0;
     rest_ = rest_.subspan(bytes);
   } else {
@@ -209,13 +212,14 @@ bool BodyReader::take_encoded(BodyRecord& record) {
 bool BodyReader::take_packed(BodyRecord& record) {
   const Position position = next_;
   ++next_.value;
-  if (rest_[0] == kPackedRecordMark) {
+  if (rest_[0] == log::kPackedRecordMark) {
     record.position = position;
-    record.item = find_packed_record(rest_);
+    record.item = log::find_packed_record(rest_);
     rest_ = rest_.subspan(record.item.size());
-    const bool is_sound = unpack_record(record.item, position, record.unpacked);
-    record.encoded = record.unpacked;
-    return is_sound && record.item.size() <= record.encoded.size_bytes();
+    if (!record.unpacked) record.unpacked = std::make_unique_for_overwrite<log::EncodedRecord>();
+    if (!log::unpack_record(record.item, position, *record.unpacked)) return false;
+    record.encoded = record.unpacked->span();
+    return record.item.size() <= record.encoded.size_bytes();
   }
   if (rest_[0] != std::byte{}) {
     record.encoded = {};

@@ -7,6 +7,7 @@
 // comparison of a record with a book works the same on both forms. FORMAT.md has the bytes.
 #pragma once
 
+#include <memory>
 #include <optional>
 
 #include "journal/packed_payment.h"
@@ -19,7 +20,7 @@ struct BodyRecord {
   std::span<const uint64_t> encoded;  // empty for a packed payment
   commit::PaymentImage payment;
   std::span<const std::byte> item;  // its bytes in the body, unless they are plain
-  std::vector<uint64_t> unpacked;   // the memory of `encoded`, if it has an item
+  std::unique_ptr<log::EncodedRecord> unpacked;  // the memory of `encoded`, if it has an item
   // For a packed payment, these are the states of the decoder around its item.
   PaymentCoder coder_before;
   PaymentCoder coder_after;
@@ -44,6 +45,8 @@ class BodyWriter {
   bool add(std::span<const uint64_t> record, size_t bytes_max = SIZE_MAX);
   // Precondition: commit::has_places() holds for the payment.
   bool add(const commit::PaymentImage& payment, uint64_t lsn, size_t bytes_max = SIZE_MAX);
+  // Precondition: the item is from log::pack_record().
+  bool add_item(std::span<const std::byte> item, Position position, size_t bytes_max);
   // Adds only bytes that have been decoded, which mostly are a copy of the record's item.
   // Precondition: the record has an item from a body with this layout.
   bool copy(const BodyRecord& record, size_t bytes_max);
@@ -54,7 +57,6 @@ class BodyWriter {
   size_t finish();
 
  private:
-  bool add_item(std::span<const std::byte> item, Position position, size_t bytes_max);
   bool accept(Position position, size_t end, size_t bytes_max);
 
   const commit::PaidCells paid_;

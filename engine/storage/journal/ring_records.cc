@@ -24,7 +24,8 @@ Result<bool> take_records(const commit::Store& store, uint64_t from_lsn, BodyWri
       if (!body.add(payment, lsn, bytes_max)) return true;
       continue;
     }
-    switch (log::fetch_encoded(store, lsn, record)) {
+    std::span<const std::byte> item;
+    switch (log::fetch_encoded(store, lsn, record, &item)) {
       case log::Fetch::end:
         return false;
       case log::Fetch::overrun:
@@ -37,7 +38,9 @@ Result<bool> take_records(const commit::Store& store, uint64_t from_lsn, BodyWri
       case log::Fetch::got:
         break;
     }
-    if (!body.add(record.span(), bytes_max)) return true;
+    const bool is_added = item.empty() ? body.add(record.span(), bytes_max)
+                                       : body.add_item(item, record.position(), bytes_max);
+    if (!is_added) return true;
   }
   return true;
 }

@@ -1,4 +1,4 @@
-#include "journal/packed_record.h"
+#include "log/packed_record.h"
 
 #include <algorithm>
 #include <cstring>
@@ -7,7 +7,7 @@
 #include "base/assert.h"
 #include "base/inlining.h"
 
-namespace casbook::journal {
+namespace casbook::log {
 namespace {
 
 // An item begins with its mark, its size, and words 0 and 1 of the record.
@@ -23,12 +23,14 @@ constexpr uint32_t kFirstDifferenceCode = 10;
 constexpr uint32_t kDifferenceBytesMax = 15 - kFirstDifferenceCode;
 
 constexpr size_t count_code_bytes(size_t words) { return (words - kFirstCodedWord + 1) / 2; }
-static_assert(kItemCodesAt + count_code_bytes(log::kRecordWordsMax) +
-                  log::kRecordWordsMax * sizeof(uint64_t) <=
-              sizeof(PackedRecordRoom));
+constexpr size_t count_item_bytes_max(size_t words) {
+  return kItemCodesAt + count_code_bytes(words) + (words - kFirstCodedWord) * sizeof(uint64_t);
+}
+static_assert(count_item_bytes_max(kRecordHeadWords) <= count_packing_bytes(kRecordHeadWords) &&
+              count_item_bytes_max(kRecordWordsMax) <= sizeof(PackedRecordRoom));
 
 // The codes of a record, a byte for each word. It has room to convert eight of them at a time.
-using WordCodes = std::array<uint8_t, log::kRecordWordsMax + sizeof(uint64_t)>;
+using WordCodes = std::array<uint8_t, kRecordWordsMax + sizeof(uint64_t)>;
 
 // Both may touch three bytes after the codes of the item.
 void join_codes(const WordCodes& codes, size_t words, std::byte* to) {
@@ -61,14 +63,14 @@ void code_words(uint64_t head, Position position, Coder& coder) {
   const uint64_t time_ms = coder.code(3, 0);
   uint64_t where = 0;
   uint64_t prior = 0;
-  size_t at = log::kRecordHeadWords;
-  for (uint32_t left = log::count_changes(head); left != 0; --left, at += 4) {
+  size_t at = kRecordHeadWords;
+  for (uint32_t left = count_changes(head); left != 0; --left, at += 4) {
     const uint64_t previous = where;
     where = coder.code(at, previous + kToNextWord);
     prior = coder.code(at + 1, (where ^ previous) >> 8 == 0 ? prior : position.value);
     coder.code(at + 3, coder.code_value(at + 2, time_ms));
   }
-  for (uint32_t left = log::count_notes(head); left != 0; --left) coder.code_value(at++, 0);
+  for (uint32_t left = count_notes(head); left != 0; --left) coder.code_value(at++, 0);
 }
 
 // Records of one kind have their zeros and their predictable words in the same places, so branches
@@ -183,9 +185,9 @@ class WordUnpacker {
 }  // namespace
 
 [[CASBOOK_FLATTEN]] std::span<const std::byte> pack_record(std::span<const uint64_t> record,
-                                                           PackedRecordRoom& room) {
-  CASBOOK_ASSERT(record.size() >= log::kRecordHeadWords &&
-                 log::encoded_words(record[1]) == record.size());
+                                                           std::span<std::byte> room) {
+  CASBOOK_ASSERT(record.size() >= kRecordHeadWords && encoded_words(record[1]) == record.size());
+  CASBOOK_ASSERT(room.size() >= count_packing_bytes(record.size()));
   WordCodes codes;
   std::byte* const numbers = &room[kItemCodesAt + count_code_bytes(record.size())];
   WordPacker packer(record, codes, numbers);
@@ -199,7 +201,7 @@ class WordUnpacker {
   room[0] = kPackedRecordMark;
   std::memcpy(&room[kItemSizeAt], &bytes, sizeof bytes);
   std::memcpy(&room[kItemWordsAt], record.data(), kItemCodesAt - kItemWordsAt);
-  return std::span(room).first(bytes);
+  return room.first(bytes);
 }
 
 std::span<const std::byte> find_packed_record(std::span<const std::byte> bytes) {
@@ -210,26 +212,26 @@ std::span<const std::byte> find_packed_record(std::span<const std::byte> bytes) 
 }
 
 [[CASBOOK_FLATTEN]] bool unpack_record(std::span<const std::byte> item, Position position,
-                                       std::vector<uint64_t>& record) {
+                                       EncodedRecord& record) {
   if (item.size() < kItemCodesAt) return false;
   uint64_t head[kFirstCodedWord];
   std::memcpy(head, &item[kItemWordsAt], sizeof head);
-  record.resize(log::encoded_words(head[1]));
-  if (record.empty()) return false;
-  std::memcpy(record.data(), head, sizeof head);
-  const size_t numbers_at = kItemCodesAt + count_code_bytes(record.size());
-  const size_t bytes_max = numbers_at + (record.size() - kFirstCodedWord) * sizeof(uint64_t);
+  record.count = encoded_words(head[1]);
+  if (record.count == 0) return false;
+  const size_t numbers_at = kItemCodesAt + count_code_bytes(record.count);
+  const size_t bytes_max = count_item_bytes_max(record.count);
   if (item.size() < numbers_at || item.size() > bytes_max) return false;
   // Codes that reach beyond the item read the zeros of this copy, and are refused at the end.
   PackedRecordRoom padded;
   std::memcpy(padded.data(), item.data(), item.size());
   std::memset(&padded[item.size()], 0, bytes_max - item.size());
   WordCodes codes;
-  split_codes(&padded[kItemCodesAt], record.size(), codes);
-  WordUnpacker unpacker(codes, &padded[numbers_at], record.data());
+  split_codes(&padded[kItemCodesAt], record.count, codes);
+  std::memcpy(record.words, head, sizeof head);
+  WordUnpacker unpacker(codes, &padded[numbers_at], record.words);
   code_words(head[1], position, unpacker);
-  return unpacker.end() == padded.data() + item.size() && record[2] == position.value &&
-         log::is_record(record);
+  return unpacker.end() == padded.data() + item.size() && record.position() == position &&
+         is_record(record.span());
 }
 
-}  // namespace casbook::journal
+}  // namespace casbook::log

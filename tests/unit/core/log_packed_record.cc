@@ -1,13 +1,15 @@
 // A record of any kind is packed without loss, and the card flow's records shrink to under half.
 #include <random>
+#include <ranges>
 
 #include <gtest/gtest.h>
 
-#include "journal/packed_record.h"
+#include "log/packed_copy.h"
+#include "support/id_table.h"
 #include "support/ledger_day.h"
 #include "support/varied_payments.h"
 
-namespace casbook::journal::packed_record_test {
+namespace casbook::log::packed_record_test {
 namespace {
 
 using namespace test_support;
@@ -37,7 +39,7 @@ std::vector<uint64_t> draw_record(std::mt19937_64& random, uint32_t changes, uin
 TEST(PackedRecord, OfEverySizeComesBackWordForWord) {
   std::mt19937_64 random(1);
   PackedRecordRoom room;
-  std::vector<uint64_t> unpacked;
+  EncodedRecord unpacked;
   for (uint32_t changes = 0; changes <= kWideEntriesMax; ++changes) {
     for (const uint32_t notes :
          {0u, 1u, std::min(kWideNoteWordsMax, kWideWordsMax - 4 * changes)}) {
@@ -45,7 +47,7 @@ TEST(PackedRecord, OfEverySizeComesBackWordForWord) {
       const auto item = pack_record(record, room);
       ASSERT_EQ(find_packed_record(room).size(), item.size());
       ASSERT_TRUE(unpack_record(item, {record[2]}, unpacked));
-      ASSERT_EQ(unpacked, record);
+      ASSERT_TRUE(std::ranges::equal(unpacked.span(), record));
       ASSERT_FALSE(unpack_record(item, {record[2] + 1}, unpacked));
     }
   }
@@ -56,14 +58,60 @@ TEST(PackedRecord, WithAFlippedBitOrAMissingEndGivesNoOtherRecord) {
   const std::vector<uint64_t> record = draw_record(random, 20, 11);
   PackedRecordRoom room;
   const auto item = pack_record(record, room);
-  std::vector<uint64_t> unpacked;
+  EncodedRecord unpacked;
   for (size_t bit = 0; bit < 8 * item.size(); ++bit) {
     std::vector<std::byte> bytes(item.begin(), item.end());
     bytes[bit / 8] ^= static_cast<std::byte>(1 << bit % 8);
     const bool is_read = unpack_record(find_packed_record(bytes), {record[2]}, unpacked);
-    EXPECT_TRUE(!is_read || unpacked == record) << bit;
+    EXPECT_TRUE(!is_read || std::ranges::equal(unpacked.span(), record)) << bit;
     EXPECT_FALSE(unpack_record(item.first(bit / 8), {record[2]}, unpacked)) << bit;
   }
+}
+
+TEST(PackedCopy, HasTheItemOfItsRecordAndNoticesEveryFlippedBit) {
+  std::mt19937_64 random(3);
+  uint32_t packed_count = 0;
+  for (uint32_t changes = 0; changes < 70; ++changes) {
+    const std::vector<uint64_t> plain = draw_record(random, changes, 9);
+    Record record;
+    unpack(plain, record);
+    PackedCopy packer;
+    auto copy = std::ranges::to<std::vector>(packer.pack(image_of(record)));
+    if (copy.empty()) continue;
+    ++packed_count;
+    ASSERT_LT(copy.size(), plain.size());
+    ASSERT_EQ(count_copy_words(copy[1]), copy.size());
+    PackedRecordRoom room;
+    ASSERT_TRUE(std::ranges::equal(find_item(copy), pack_record(plain, room)));
+    for (size_t bit = 0; bit < 64 * copy.size(); ++bit) {
+      copy[bit / 64] ^= uint64_t{1} << bit % 64;
+      ASSERT_TRUE(find_item(copy).empty()) << bit;
+      copy[bit / 64] ^= uint64_t{1} << bit % 64;
+    }
+  }
+  EXPECT_GT(packed_count, 40U);
+}
+
+TEST(PackedCopy, IsHowTheRingKeepsAHoldAndItsDamageIsNotJournaled) {
+  SmallBook book(ledger_options());
+  const ReplicaArena replica(book.directory.path(), "book");
+  const Payment hold = Payment(book.fresh_id()).debit(book.world, 900);
+  must(book.session.hold(hold, std::chrono::hours(1)));
+  const uint64_t lsn = book.book.position().lsn();
+  EncodedRecord copy;
+  EncodedRecord plain;
+  std::span<const std::byte> item;
+  ASSERT_EQ(fetch_encoded(replica.store(), lsn, copy, &item), Fetch::got);
+  ASSERT_EQ(fetch_encoded(replica.store(), lsn, plain), Fetch::got);
+  PackedRecordRoom room;
+  EXPECT_TRUE(std::ranges::equal(item, pack_record(plain.span(), room)));
+  EXPECT_LT(2 * copy.count, plain.count);
+  EXPECT_EQ(peek_kind(replica.store(), lsn), Kind::hold);
+
+  base::AtomicU64& word = IdTable(book).record_words(lsn)[copy.count - 2];
+  word.store_relaxed(word.load_relaxed() ^ 1);
+  EXPECT_EQ(fetch_encoded(replica.store(), lsn, plain), Fetch::damaged);
+  EXPECT_EQ(code_of(replica->take(lsn, 1 << 20)), Code::damaged);
 }
 
 TEST(PackedRecord, OfHoldsCapturesRefundsAndRefusalsTakesLessThanHalf) {
@@ -84,4 +132,4 @@ TEST(PackedRecord, OfHoldsCapturesRefundsAndRefusalsTakesLessThanHalf) {
 }
 
 }  // namespace
-}  // namespace casbook::journal::packed_record_test
+}  // namespace casbook::log::packed_record_test

@@ -28,7 +28,7 @@ class AttemptListener {
   virtual void adopt(const RequestPtr& request) = 0;
 };
 
-// Thread-safe. Only commit_directly(), start() and close() block.
+// Thread-safe. Only the functions that commit, start() and close() block.
 class Backend {
  public:
   struct Submission {
@@ -51,6 +51,8 @@ class Backend {
   virtual Ended commit_directly(Submission&) { return std::nullopt; }
   // Returns whether that attempt can also commit it.
   virtual bool commits_here() const { return false; }
+  // Commits the transfers that commit_directly() has kept without an attempt.
+  virtual void commit_kept() {}
   // Passes all transfers that it has kept to the listener. After the last call, it keeps none.
   virtual void return_kept(bool /*is_last*/) {}
   // Begins an attempt of each request. The thread of a blocking call may wait briefly for a level.

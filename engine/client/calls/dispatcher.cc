@@ -122,6 +122,7 @@ Resolved<AnyAnswer> Dispatcher::call(const AnyRequest& request, Timeout timeout,
   if (auto allowed = check_call(sent); !allowed) return unresolved(allowed.error());
   if (stop.stop_requested() && !is_one_of<ReleaseLease>(request))
     return unresolved({Code::wait_cancelled});
+  backend_->commit_kept();
   if (Ended ended = commit_directly(sent)) return std::move(*ended);
   if (Ended ended = prepare(sent)) return std::move(*ended);
   Request::Waiter& waiter = *(sent.begun->waiter = std::make_unique<Request::Waiter>());
@@ -154,6 +155,7 @@ Ended Dispatcher::submit(const AnyRequest& request, uint64_t tag, Timeout timeou
   if (!is_immediate)
     if (Ended ended = commit_directly(sent)) return ended;
   if (!sent.is_kept) {
+    backend_->commit_kept();
     if (Ended ended = prepare(sent)) return ended;
     Lock lock(mutex_);
     if (is_closed()) return unresolved(client_closed());
@@ -220,6 +222,7 @@ void Dispatcher::complete(std::span<const TaggedReceipt> receipts) {
 
 std::vector<Completed> Dispatcher::collect(std::chrono::milliseconds wait, size_t count_max) {
   if (is_forked()) return {};
+  backend_->commit_kept();
   std::vector<RequestPtr> freed;  // These may own a file, and so are freed without the mutex.
   Lock lock(mutex_);
   if (wait.count() > 0)

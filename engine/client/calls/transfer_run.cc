@@ -22,13 +22,6 @@ bool is_surely_valid(const Transfer& transfer) {
 
 }  // namespace
 
-Transfer read_kept_transfer(std::string_view bytes) {
-  Transfer transfer;
-  const bool is_sound = service::flat::Reader(bytes).read(transfer);
-  CASBOOK_ASSERT(is_sound);
-  return transfer;
-}
-
 bool TransferRun::can_keep(const Backend::Submission& sent) {
   const auto* const transfer = std::get_if<Transfer>(&sent.request);
   return transfer && sent.tag && sent.timeout > kDeadlineLead && is_surely_valid(*transfer);
@@ -42,6 +35,7 @@ void TransferRun::make_room() {
   if (size() < members_.capacity()) return;
   ends_.reserve(7 * size() + 4);
   members_.reserve(7 * size() + 4);
+  bytes_.reserve(8 * bytes_.size());
 }
 
 [[gnu::flatten]] bool TransferRun::try_keep(const Backend::Submission& sent) {
@@ -67,16 +61,37 @@ void TransferRun::add(const RequestPtr& request) {
   members_.push_back({request});
 }
 
-void TransferRun::return_member(size_t index, AttemptListener& listener, std::optional<Step> step) {
-  Member& member = members_[index];
-  if (member.request) return;
+void TransferRun::clear() {
+  bytes_.clear();
+  ends_.clear();
+  members_.clear();
+  answered_count_ = 0;
+  due_ns_ = kNever;
+}
+
+RequestPtr TransferRun::make_request(size_t index) const {
+  const Member& member = members_[index];
   const size_t start = (index == 0 ? 0 : ends_[index - 1]) + kTransferPrefixBytes;
-  auto request = std::make_shared<Request>(
-      read_kept_transfer(std::string_view(bytes_).substr(start)), member.timeout, member.began_ns);
+  Transfer transfer;
+  const bool is_sound =
+      service::flat::Reader(std::string_view(bytes_).substr(start)).read(transfer);
+  CASBOOK_ASSERT(is_sound);
+  auto request = std::make_shared<Request>(std::move(transfer), member.timeout, member.began_ns);
   request->tag = member.tag;
-  request->step = step;
+  return request;
+}
+
+void TransferRun::return_as(size_t index, RequestPtr request, AttemptListener& listener) {
+  CASBOOK_ASSERT(!members_[index].request);
   listener.adopt(request);
-  member.request = std::move(request);
+  members_[index].request = std::move(request);
+}
+
+void TransferRun::return_member(size_t index, AttemptListener& listener, std::optional<Step> step) {
+  if (members_[index].request) return;
+  RequestPtr request = make_request(index);
+  request->step = step;
+  return_as(index, std::move(request), listener);
 }
 
 void TransferRun::return_kept(AttemptListener& listener, std::optional<Step> step) {

@@ -56,6 +56,10 @@ class AttachedBook {
   Result<LockedSession> take_session(const FilePtr& file);
   // Returns a session in the file that was found last, if one is free within a few microseconds.
   std::optional<LockedSession> try_take_session();
+  // The session with that index may be closed, or be in any file.
+  LockedSession lock_session(size_t index) {
+    return {std::unique_lock(pool_[index].mutex), &pool_[index]};
+  }
   size_t index_of(const LockedSession& taken) const { return taken.pooled - pool_.data(); }
   // Returns the file that was found last, or null.
   FilePtr known_file();

@@ -12,69 +12,13 @@
 namespace casbook::client {
 namespace {
 
-// The first attempt of a transfer, on the caller's thread in the book of a leader. Thread-safe.
-
 // A caller sleeps on the book's futex for this long. Then it takes the slow path, where a stop or a
 // close can end its wait.
 constexpr std::chrono::milliseconds kDirectWaitMax{20};
-
-class DirectCommitter {
- public:
-  DirectCommitter(Backend& backend, AttachedBook& attached, LogWatcher& watcher, Level level)
-      : backend_(backend), attached_(attached), watcher_(watcher), level_(level) {}
-
-  // Works like Backend::commit_directly().
-  Ended commit(Backend::Submission& sent);
-
- private:
-  Ended continue_refused(Backend::Submission& sent, const FilePtr& file, const Error& refusal);
-
-  Backend& backend_;
-  AttachedBook& attached_;
-  LogWatcher& watcher_;
-  const Level level_;
-};
-
-Ended DirectCommitter::commit(Backend::Submission& sent) {
-  auto taken =
-      is_one_of<Transfer, Linked>(sent.request) ? attached_.try_take_session() : std::nullopt;
-  if (!taken) return std::nullopt;
-  const api::Core& core = *taken->pooled->file->core;
-  if (!api::check_leading(core) || !api::check_level(core, level_)) return std::nullopt;
-  const int64_t began_ns = level_ == Level::memory ? 0 : base::monotonic_ns();
-  Result<AnyAnswer> answer =
-      taken->pooled->executor->execute(sent.request, *taken->pooled->session);
-  if (!answer) {
-    Ended ended = continue_refused(sent, taken->pooled->file, answer.error());
-    if (service::needs_search(answer.error())) sent.begun->step = Step::search;
-    return ended;
-  }
-  if (level_ == Level::memory) return Resolved<AnyAnswer>{std::move(answer), Resolution::paid};
-  const PendingReceipt commitment{find_awaited(core, answer), began_ns, sent.timeout};
-  if (const auto* const single = std::get_if<Transfer>(&sent.request); single && sent.tag)
-    sent.is_kept =
-        watcher_.try_keep(*taken, commitment, {*sent.tag, std::get<Paid>(*answer)}, *single);
-  if (sent.is_kept) return std::nullopt;
-  const FilePtr file = taken->pooled->file;
-  taken.reset();
-  if (!sent.tag && api::wait_unmeasured(core, commitment.awaited, level_,
-                                        std::min(kDirectWaitMax, sent.timeout))) {
-    api::record_wait(core, began_ns);
-    return Resolved<AnyAnswer>{std::move(answer), Resolution::paid};
-  }
-  sent.begun = commitment.make_request(sent.request, std::move(*answer), file);
-  return std::nullopt;
-}
-
-Ended DirectCommitter::continue_refused(Backend::Submission& sent, const FilePtr& file,
-                                        const Error& refusal) {
-  sent.begun = std::make_shared<Request>(sent.request, sent.timeout, base::monotonic_ns());
-  const bool is_current = !refusal.recorded && !is_temporary(refusal) &&
-                          !file->core->store.is_replicated() && catch_up(*file);
-  finish_in_file({backend_, attached_, file, level_, Step::commit, is_current}, *sent.begun,
-                 refusal);
-  return refusal.recorded && sent.begun->step == Step::done ? resolve(*sent.begun) : std::nullopt;
-}
+// Searches of the history share most of their cost. So a client gathers them for this long, while
+// it submits at least that many other requests for each one.
+constexpr std::chrono::milliseconds kSearchGathering{4};
+constexpr uint64_t kSubmissionsPerSearchMin = 16;
 
 constexpr size_t kWorkerCount = static_cast<size_t>(Step::level);
 
@@ -89,10 +33,21 @@ bool is_awaited_here(const Request& request) {
   return request.blocked_thread == std::this_thread::get_id();
 }
 
+// Even the ID of such an original has to be read from the disk, if the book has it at all.
+bool refunds_spilled_payment(const AnyRequest& request, const api::Core& core) {
+  const auto* const transfer = std::get_if<Transfer>(&request);
+  if (!transfer || transfer->kind != PaymentKind::refund) return false;
+  const auto original = PaymentId::parse(transfer->related);
+  return original && core.ids.spill_view().load_spilled() != 0 &&
+         !core.ids.find_in_table(*original);
+}
+
 class LocalBackend final : public Backend {
  public:
   LocalBackend(const AttachedBook::Identity& book, const ClientOptions& options)
-      : level_(options.level), attached_(book, options), watcher_(attached_, options) {}
+      : level_(options.level),
+        attached_(book, options),
+        batches_(attached_, options, [this] { watcher_.wake(); }) {}
 
   Result<void> open() {
     const auto file = attached_.find_file();
@@ -112,16 +67,15 @@ class LocalBackend final : public Backend {
 
   Result<void> start_threads(AttemptListener& listener) override {
     listener_ = &listener;
+    batches_.set_listener(listener);
     forwarder_.set_listener(listener);
     return watcher_.start(listener);
   }
-  Ended commit_directly(Submission& sent) override {
-    sent.is_kept = forwarder_.try_keep(sent);
-    return sent.is_kept ? std::nullopt : direct_.commit(sent);
-  }
+  Ended commit_directly(Submission& sent) override;
   bool commits_here() const override { return true; }
+  void commit_kept() override { batches_.commit_open(); }
   void return_kept(bool is_last) override {
-    watcher_.return_kept(is_last);
+    batches_.return_kept(is_last);
     forwarder_.return_kept(is_last);
   }
   void start(Requests requests) override;
@@ -138,22 +92,71 @@ class LocalBackend final : public Backend {
     api::Caller caller;
   };
 
+  Ended commit_alone(Submission& sent, AttachedBook::LockedSession taken);
   bool try_attempt_here(const RequestPtr& request, Step step);
   bool try_continue_lease(const RequestPtr& request, bool is_alone);
   void distribute(Requests requests);
   bool run_worker(Step step);
+  void gather_searches(size_t searched_count);
 
   const Level level_;
   AttemptListener* listener_ = nullptr;
   std::stop_source stop_;
   AttachedBook attached_;
-  LogWatcher watcher_;
-  DirectCommitter direct_{*this, attached_, watcher_, level_};
+  LocalBatches batches_;
+  LogWatcher watcher_{attached_, batches_, level_};
   TransferForwarder forwarder_{*this, attached_, level_};
   TurnWatcher turns_{attached_, *this};
+  base::PrivateAtomic<uint64_t> batched_count_{};  // Relaxed: a lost count only gathers less.
+  uint64_t batched_before_search_ = 0;             // Only the worker of searches uses it.
   std::mutex mutex_;  // of the workers' threads and queues
   std::array<Worker, kWorkerCount> workers_;
 };
+
+Ended LocalBackend::commit_directly(Submission& sent) {
+  sent.is_kept = forwarder_.try_keep(sent);
+  if (sent.is_kept || !is_one_of<Transfer, Linked>(sent.request)) return std::nullopt;
+  auto taken = attached_.try_take_session();
+  if (!taken) return std::nullopt;
+  sent.is_kept = batches_.try_keep(*taken, sent);
+  if (sent.is_kept) {
+    batched_count_.store_relaxed(batched_count_.load_relaxed() + 1);
+    return std::nullopt;
+  }
+  if (sent.tag) batches_.commit_open(*taken);
+  return commit_alone(sent, std::move(*taken));
+}
+
+Ended LocalBackend::commit_alone(Submission& sent, AttachedBook::LockedSession taken) {
+  AttachedBook::PooledSession& pooled = *taken.pooled;
+  const api::Core& core = *pooled.file->core;
+  if (!api::check_leading(core) || !api::check_level(core, level_)) return std::nullopt;
+  const int64_t began_ns = level_ == Level::memory ? 0 : base::monotonic_ns();
+  if (sent.tag && refunds_spilled_payment(sent.request, core)) {
+    sent.begun = std::make_shared<Request>(sent.request, sent.timeout, base::monotonic_ns());
+    sent.begun->step = Step::search;
+    return std::nullopt;
+  }
+  Result<AnyAnswer> answer = pooled.executor->execute(sent.request, *pooled.session);
+  if (!answer) {
+    sent.begun = std::make_shared<Request>(sent.request, sent.timeout, base::monotonic_ns());
+    continue_refused(*sent.begun, answer.error(), pooled.file, level_);
+    const bool is_final = answer.error().recorded && sent.begun->step == Step::done;
+    return is_final ? resolve(*sent.begun) : std::nullopt;
+  }
+  if (level_ == Level::memory) return Resolved<AnyAnswer>{std::move(answer), Resolution::paid};
+  const Position awaited = find_awaited(core, std::get_if<Paid>(&*answer));
+  const FilePtr file = pooled.file;
+  taken.lock.unlock();
+  if (!sent.tag &&
+      api::wait_unmeasured(core, awaited, level_, std::min(kDirectWaitMax, sent.timeout))) {
+    api::record_wait(core, began_ns);
+    return Resolved<AnyAnswer>{std::move(answer), Resolution::paid};
+  }
+  sent.begun = std::make_shared<Request>(sent.request, sent.timeout, began_ns);
+  await_level(*sent.begun, std::move(*answer), file, awaited);
+  return std::nullopt;
+}
 
 // An attempt on a lease waits for nothing on a leader, and one of a transfer waits for nothing on a
 // follower. So they need no other thread.
@@ -222,7 +225,7 @@ void LocalBackend::distribute(Requests requests) {
     Worker& worker = workers_[static_cast<size_t>(step)];
     const auto turn = [this, step] { return run_worker(step); };
     if (worker.thread.joinable() || start_loop(worker.thread, "casbook-client", turn)) {
-      has_work[static_cast<size_t>(step)] |= worker.queue.empty();
+      has_work[static_cast<size_t>(step)] |= worker.queue.empty() || !request->tag;
       worker.queue.push_back(request);
     } else {
       done.emplace_back(request)->last = {Code::no_memory, Verdict::repeat};
@@ -255,12 +258,25 @@ bool LocalBackend::run_worker(Step step) {
     api::stop_searches_with(stop_.get_token());
     LocalRound({*this, attached_, *file, level_, step, must_be_current}, worker.caller, forwarder_)
         .run(batch);
-
+    if (step == Step::search) gather_searches(batch.size());
     return true;
   }
   for (const RequestPtr& request : batch) fail_attempt(*request, file.error());
   start(batch);
   return true;
+}
+
+// A blocking call ends the wait.
+void LocalBackend::gather_searches(size_t searched_count) {
+  const uint64_t batched = batched_count_.load_relaxed();
+  const uint64_t since_last = batched - std::exchange(batched_before_search_, batched);
+  if (since_last < kSubmissionsPerSearchMin * searched_count) return;
+  Worker& worker = workers_[static_cast<size_t>(Step::search)];
+  std::unique_lock lock(mutex_);
+  worker.has_work.wait_for(lock, kSearchGathering, [&] {
+    return stop_.stop_requested() ||
+           std::ranges::any_of(worker.queue, [](const RequestPtr& one) { return !one->tag; });
+  });
 }
 
 // Counts the whole wait of each change, with its retries and also if it has timed out.

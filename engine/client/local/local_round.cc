@@ -84,6 +84,13 @@ api::FetchedPayments fetch_originals(const api::Core& core, Requests requests) {
   return {core, ids, search_time_of(*requests.front())};
 }
 
+// The lines of a statement are durable, and so is their account.
+bool has_statement_lines(const Request& request) {
+  const Result<AnyAnswer>& answer = request.last.result;
+  return answer && is_one_of<ReadStatement>(request.asked) &&
+         !std::get<PaymentPage>(*answer).payments.empty();
+}
+
 // Hands a transfer's refusal on to a confirmed round, if a lack of news may have caused it.
 bool try_defer_refusal(bool is_current, Request& request) {
   const auto& [result, verdict] = request.last;
@@ -110,24 +117,39 @@ Level level_for(const AnyRequest& request, const AttachedFile& file, Level level
 }
 
 // A replayed answer may have arrived with a slot, and so have the position of another group.
-Position find_awaited(const api::Core& core, const Result<AnyAnswer>& answer) {
-  const Paid* const paid = answer ? std::get_if<Paid>(&*answer) : nullptr;
+Position find_awaited(const api::Core& core, const Paid* paid) {
   if (paid && !paid->replayed) return paid->position;
   if (paid && base::mutated(base::Mutant::client_replay_unawaited)) return {};
   return log::last_position(core.store);
 }
 
-void finish_in_file(const RoundContext& setting, Request& request, Result<AnyAnswer> result) {
+void finish_in_file(const AttemptPlace& place, Request& request, Result<AnyAnswer> result) {
   const bool is_lease_held = !result && result.error().code == Code::lease_held;
   request.last = make_attempt(std::move(result));
   request.step = Step::done;
   if (is_lease_held || request.last.verdict == Verdict::repeat ||
-      try_defer_refusal(setting.is_current, request) ||
-      level_for(request.asked, *setting.file, setting.level) == Level::memory)
+      try_defer_refusal(place.is_current, request) || has_statement_lines(request) ||
+      level_for(request.asked, *place.file, place.level) == Level::memory)
     return;
-  request.awaited = find_awaited(*setting.file->core, request.last.result);
-  request.file = setting.file;
+  const Result<AnyAnswer>& answer = request.last.result;
+  request.awaited = find_awaited(*place.file->core, answer ? std::get_if<Paid>(&*answer) : nullptr);
+  request.file = place.file;
   request.step = Step::level;
+}
+
+void await_level(Request& request, AnyAnswer answer, FilePtr file, Position awaited) {
+  request.last = {std::move(answer)};
+  request.is_in_doubt = true;
+  request.step = Step::level;
+  request.file = std::move(file);
+  request.awaited = awaited;
+}
+
+void continue_refused(Request& request, const Error& refusal, const FilePtr& file, Level level) {
+  const bool is_current = !refusal.recorded && !is_temporary(refusal) &&
+                          !file->core->store.is_replicated() && catch_up(*file);
+  finish_in_file({file, level, is_current}, request, refusal);
+  if (service::needs_search(refusal)) request.step = Step::search;
 }
 
 void fail_attempt(Request& request, const Error& error) {
@@ -167,7 +189,7 @@ service::FileView LocalRound::make_view(const Request& request) const {
 }
 
 void LocalRound::finish(Request& request, Result<AnyAnswer> result) {
-  finish_in_file(setting_, request, std::move(result));
+  finish_in_file({setting_.file, setting_.level, setting_.is_current}, request, std::move(result));
 }
 
 api::CallOptions LocalRound::forwarding_of(const Request& request) const {

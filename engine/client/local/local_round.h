@@ -33,11 +33,21 @@ struct RoundContext {
 Result<void> catch_up(const AttachedFile& file);
 // Returns the level that the request's answer waits for.
 Level level_for(const AnyRequest& request, const AttachedFile& file, Level level);
-// Returns the position that has to reach the level before the answer may be given.
-Position find_awaited(const api::Core& core, const Result<AnyAnswer>& answer);
-// These two set the result of an attempt, and the step in which it continues.
-void finish_in_file(const RoundContext& setting, Request& request, Result<AnyAnswer> result);
+// Returns the position that has to reach the level before an answer may be given. `paid` is null
+// for any answer but a single receipt.
+Position find_awaited(const api::Core& core, const Paid* paid);
+
+// These four set the result of an attempt, and the step in which it continues.
+struct AttemptPlace {
+  const FilePtr& file;
+  Level level;
+  bool is_current;
+};
+void finish_in_file(const AttemptPlace& place, Request& request, Result<AnyAnswer> result);
 void fail_attempt(Request& request, const Error& error);
+// These two are for a first attempt that a leader has paid in memory, or has refused.
+void await_level(Request& request, AnyAnswer answer, FilePtr file, Position awaited);
+void continue_refused(Request& request, const Error& refusal, const FilePtr& file, Level level);
 
 struct ForwardedAttempt {
   const api::ForwardedCall& call;  // It is done.

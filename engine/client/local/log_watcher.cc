@@ -56,50 +56,9 @@ void LogWatcher::add(Requests requests) {
   wake();
 }
 
-bool LogWatcher::try_keep(const AttachedBook::LockedSession& taken,
-                          const PendingReceipt& commitment, const TaggedReceipt& receipt,
-                          const Transfer& transfer) {
-  auto& [mutex, ring, is_closed] = rings_[attached_.index_of(taken)];
-  std::unique_lock lock(mutex);
-  const bool was_empty = !ring.file();
-  if (is_closed || (!was_empty && ring.file() != taken.pooled->file)) return false;
-  ring.push(taken.pooled->file, commitment, receipt, transfer);
-  lock.unlock();
-  if (was_empty) wake();
-  return true;
-}
-
-// A transfer leaves its ring under the ring's mutex, so a cancellation cannot miss it.
-void LogWatcher::return_kept(bool is_last) {
-  for (auto& [mutex, ring, is_closed] : rings_) {
-    const std::lock_guard lock(mutex);
-    is_closed |= is_last;
-    while (ring.file()) listener_->adopt(ring.take_oldest());
-  }
-}
-
 void LogWatcher::await_also(const FilePtr& file, Position position, Level level) {
   if (!first_level_.file || position < first_level_.position)
     first_level_ = {file, position, level};
-}
-
-// The transfers that end together count as one wait, like those of a batch.
-void LogWatcher::complete_ring(GuardedRing& guarded) {
-  const std::lock_guard lock(guarded.mutex);
-  ReceiptRing& ring = guarded.ring;
-  const FilePtr file = ring.file();
-  if (!file) return;
-  const int64_t began_ns = ring.oldest().began_ns;
-  ring.take_reached(find_durable_lsn(*file), receipts_);
-  if (!receipts_.empty()) {
-    api::record_wait(*file->core, began_ns);
-    listener_->complete(receipts_);
-    receipts_.clear();
-  }
-  if (!ring.file()) return;
-  if (file != failed_file_ && base::monotonic_ns() < ring.earliest_deadline_ns())
-    return await_also(file, ring.oldest().awaited, level_);
-  while (ring.file()) listener_->adopt(ring.take_oldest());
 }
 
 bool LogWatcher::is_level_settled(Request& request) {
@@ -138,7 +97,9 @@ bool LogWatcher::run_turn() {
   first_level_ = first_cursor_ = {};
   const int64_t now_ns = base::monotonic_ns();
   due_ns_ = now_ns + kFileCheckPeriodNs;
-  for (GuardedRing& ring : rings_) complete_ring(ring);
+  batches_.complete(failed_file_, [this](const FilePtr& file, Position position) {
+    await_also(file, position, level_);
+  });
   std::vector<RequestPtr> done;
   done.reserve(waiting_.size());
   std::erase_if(waiting_, [&](const RequestPtr& request) {

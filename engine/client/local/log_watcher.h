@@ -7,55 +7,43 @@
 
 #include "api/open_runs_owner.h"
 #include "base/condition.h"
-#include "client/local/receipt_ring.h"
+#include "client/local/local_batches.h"
 
 namespace casbook::client {
 
 class LogWatcher {
  public:
-  LogWatcher(AttachedBook& attached, const ClientOptions& options)
-      : attached_(attached), level_(options.level), rings_(options.sessions) {}
+  LogWatcher(AttachedBook& attached, LocalBatches& batches, Level level)
+      : attached_(attached), batches_(batches), level_(level) {}
 
   Result<void> start(AttemptListener& listener);
   void stop();
 
-  // Puts a transfer into the ring of its session. Returns false if it has to take the slow path.
-  bool try_keep(const AttachedBook::LockedSession& taken, const PendingReceipt& commitment,
-                const TaggedReceipt& receipt, const Transfer& transfer);
-  // Works like Backend::return_kept().
-  void return_kept(bool is_last);
+  void wake();
   // Takes requests in Step::level or Step::subscription, and settles them when their wait is over.
   void add(Requests requests);
 
  private:
-  struct alignas(64) GuardedRing {
-    std::mutex mutex;
-    ReceiptRing ring;
-    bool is_closed = false;
-  };
   struct Awaited {
     FilePtr file;
     Position position;
     Level level = Level::durable;
   };
 
-  void wake();
   bool run_turn();
   void await_also(const FilePtr& file, Position position, Level level);
-  void complete_ring(GuardedRing& guarded);
   bool is_level_settled(Request& request);
   bool is_subscription_due(const Request& request, int64_t now_ns);
   void sleep();
 
   AttachedBook& attached_;
+  LocalBatches& batches_;
   const Level level_;
   AttemptListener* listener_ = nullptr;
-  std::vector<GuardedRing> rings_;
   std::thread thread_;
 
   // Only the thread uses these.
   std::vector<RequestPtr> waiting_;
-  std::vector<TaggedReceipt> receipts_;
   Awaited first_level_;
   Awaited first_cursor_;
   FilePtr failed_file_;  // It gets no further, or has lost a position.

@@ -95,9 +95,7 @@ Result<Receipt> Session::Impl::pay_compound(const book::Compound& request, Until
     for (const Payment& payment : request.payments)
       for (uint32_t i = 0; i < payment.guard_count(); ++i)
         guards[count++] = at.guard_of(payment.guards()[i]);
-    if (!at.compound)
-      at.compound = std::make_unique<book::CompoundPayer>(at.writer, at.core->tables);
-    const auto paid = at.compound->pay(request, {guards, count}, receipts);
+    const auto paid = at.compound_payer().pay(request, {guards, count}, receipts);
     return paid ? Result<Receipt>(receipts[0]) : add_judged_position(*at.core, paid.error());
   };
   if (is_forked()) return Code::forked;

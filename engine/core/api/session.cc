@@ -7,6 +7,7 @@
 #include "arena/duration_line.h"
 #include "base/assert.h"
 #include "base/clock.h"
+#include "book/pay/request_prefetch.h"
 
 namespace casbook {
 
@@ -85,8 +86,10 @@ bool Session::Impl::retry_after_move(const Payment& payment, Result<Receipt>& an
   return has_moved;
 }
 
-[[gnu::always_inline]] static inline Result<Receipt> commit_payment(SessionAccess::Impl& session,
-                                                             const Payment& payment) {
+// `prefetched` is the payment's key, if its cells have been prefetched.
+[[gnu::always_inline]] static inline Result<Receipt> commit_payment(
+    SessionAccess::Impl& session, const Payment& payment,
+    const book::Payer::Key* prefetched = nullptr) {
   Result<Receipt> answer{Receipt{}};
   if (session.is_forked()) {
     answer = Code::forked;
@@ -94,12 +97,29 @@ bool Session::Impl::retry_after_move(const Payment& payment, Result<Receipt>& an
   }
   const int64_t sample = session.begin_sample();
   book::Payer::Key key;
-  session.place->payer.prefetch(payment, key);
-  session.pay(payment, key, answer);
+  if (!prefetched) session.place->payer.prefetch(payment, key);
+  session.pay(payment, prefetched ? *prefetched : key, answer);
   if (sample != 0) [[unlikely]]
     session.end_sample(sample, answer);
   if (!answer) session.handle_refusal(payment, answer);
   return answer;
+}
+
+void Session::Impl::prefetch(const PaymentRequest& request, book::Payer::Key& key) {
+  if (request.terms.kind != PaymentKind::payment)
+    return place->compound_payer().prefetch(request.payment, request.terms, key);
+  place->payer.prefetch(request.payment, key);
+  book::prefetch_minimum(place->core->store, place->core->tables, request.payment);
+}
+
+Result<Receipt> Session::Impl::commit_prefetched(const PaymentRequest& request,
+                                                 const book::Payer::Key& key) {
+  if (request.terms.kind == PaymentKind::payment)
+    return commit_payment(*this, request.payment, &key);
+  auto single = book::Compound::of_one(request.payment, request.terms);
+  single.prefetched = &key;
+  Receipt receipt;
+  return pay_compound(single, {.timeout = {}}, {&receipt, 1});
 }
 
 Result<Receipt> Session::Impl::pay_in_memory(const Payment& payment) {

@@ -44,6 +44,10 @@ struct Session::Impl {
       const uint64_t term = core->store.control().gate.load_relaxed() >> 1;
       return handle.token.term() < term ? find_moved(handle) : handle;
     }
+    book::CompoundPayer& compound_payer() {
+      if (!compound) compound = std::make_unique<book::CompoundPayer>(writer, core->tables);
+      return *compound;
+    }
     // Reads the whole table of leases, unless it remembers the answer.
     Lease find_moved(const Lease& handle);
 
@@ -84,6 +88,10 @@ struct Session::Impl {
   // These two commit on this host, and wait for no level. The caller has entered the session.
   Result<Receipt> pay_in_memory(const Payment& payment);
   void pay_batch_in_memory(std::span<const Payment> payments, std::span<Result<Receipt>> answers);
+  // These two commit a single request in steps. The first starts to load its cells. The second
+  // requires a session that is pinned to its file, and no terms if the kind is `payment`.
+  void prefetch(const PaymentRequest& request, book::Payer::Key& key);
+  Result<Receipt> commit_prefetched(const PaymentRequest& request, const book::Payer::Key& key);
   Result<Receipt> pay_at_level(const Payment& payment, Until until);
   void pay(const Payment& payment, const book::Payer::Key& key, Result<Receipt>& answer);
   void pay_guarded(const Payment& payment, const book::Payer::Key& key, Result<Receipt>& answer);

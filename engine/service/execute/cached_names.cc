@@ -23,7 +23,7 @@ bool needs_resolver(const Transfer& of) {
 
 // Otherwise the original has to be fetched, or may have been paid under its retry ID.
 bool is_paid_in_ring(const api::Core& core, const PaymentId& id) {
-  const auto known = core.ids.find(id);
+  const auto known = core.ids.find_in_table(id);
   return known && known->code == 0 && Position{known->position}.lsn() >= log::log_floor(core.store);
 }
 
@@ -49,7 +49,7 @@ Result<Account> CachedNames::find_account(const Transfer::Leg& leg) {
 }
 
 // The resolver takes shares, and explains a stale token.
-[[gnu::noinline]] bool CachedNames::try_guard(const Fence& fence) {
+[[gnu::noinline]] bool CachedNames::try_guard(const Fence& fence, Payment& payment) const {
   const lease::Table table(core_.store);
   lease::Slot slot;
   const bool is_long = fence.lease.size() > kLeaseNameBytesMax;
@@ -57,12 +57,12 @@ Result<Account> CachedNames::find_account(const Transfer::Leg& leg) {
   if (!table.find(table.key_of(is_long ? digest : fence.lease), nullptr, slot) ||
       !slot.has_holder() || slot.lease().token != fence.token)
     return false;
-  request_.payment.guard(slot.lease());
+  payment.guard(slot.lease());
   return true;
 }
 
-[[gnu::noinline]] bool CachedNames::try_resolve_terms(const Transfer& transfer) {
-  PaymentTerms& terms = request_.terms;
+[[gnu::noinline]] bool CachedNames::try_resolve_terms(const Transfer& transfer,
+                                                      PaymentTerms& terms) {
   terms.kind = transfer.kind;
   terms.ttl = transfer.ttl;
   terms.keeps_hold = transfer.keeps_hold;
@@ -78,22 +78,23 @@ Result<Account> CachedNames::find_account(const Transfer::Leg& leg) {
          (find_ledger(transfer.ledger) && is_paid_in_ring(core_, terms.related));
 }
 
-[[gnu::flatten]] const PaymentRequest* CachedNames::try_resolve(const Transfer& transfer) {
-  if (needs_resolver(transfer) || !check_fields(transfer)) return nullptr;
+[[gnu::flatten]] bool CachedNames::try_resolve(const Transfer& transfer, PaymentRequest& into) {
+  for (const Transfer::Leg& leg : transfer.postings) accounts_.prefetch(leg.account);
+  if (needs_resolver(transfer) || !check_fields(transfer)) return false;
   const auto id = ExternalId::parse(transfer.id);
   const bool keeps_terms =
-      transfer.kind == PaymentKind::payment && request_.terms.kind == PaymentKind::payment;
-  if (!id || (!keeps_terms && !try_resolve_terms(transfer))) return nullptr;
-  Payment& payment = *std::construct_at(&request_.payment, PaymentId{*id});
+      transfer.kind == PaymentKind::payment && into.terms.kind == PaymentKind::payment;
+  if (!id || (!keeps_terms && !try_resolve_terms(transfer, into.terms))) return false;
+  Payment& payment = *std::construct_at(&into.payment, PaymentId{*id});
   payment.code(transfer.code).user_data(transfer.user_data[0], transfer.user_data[1]);
   payment.reference(transfer.reference);
   for (const Transfer::Leg& leg : transfer.postings) {
     const std::string& ledger = leg.ledger.empty() ? transfer.ledger : leg.ledger;
-    if (!resolve_posting(leg, ledger, false, *this, payment)) return nullptr;
+    if (!resolve_posting(leg, ledger, false, *this, payment)) return false;
   }
   for (const Fence& fence : transfer.guards)
-    if (!try_guard(fence)) return nullptr;
-  return &request_;
+    if (!try_guard(fence, payment)) return false;
+  return true;
 }
 
 // The original may have left the ring meanwhile. The first attempt may have refunded its retry.

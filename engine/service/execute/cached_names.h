@@ -21,10 +21,10 @@ class CachedNames {
   // `core` must outlive the object.
   explicit CachedNames(const api::Core& core) : core_(core), accounts_(core) {}
 
-  // Returns the request, which is valid until the next call, or null if it takes NamedTransfer. If
-  // the kind is `payment`, the request has no terms. On a host that does not lead, its handles are
-  // sound only if the file still has the role `following` afterwards.
-  const PaymentRequest* try_resolve(const Transfer& transfer);
+  // Returns false if the transfer takes NamedTransfer. If the kind is `payment`, the request has no
+  // terms. On a host that does not lead, its handles are sound only if the file still has the role
+  // `following` afterwards. Precondition: `into` is new, or comes from an earlier call.
+  bool try_resolve(const Transfer& transfer, PaymentRequest& into);
 
   // These two serve resolve_posting(). A missing account is an error.
   Result<const LedgerInfo*> find_ledger(std::string_view name);
@@ -32,14 +32,13 @@ class CachedNames {
 
  private:
   Result<const LedgerInfo*> find_ledger_slow(std::string_view name);
-  bool try_resolve_terms(const Transfer& transfer);
-  bool try_guard(const Fence& fence);
+  bool try_resolve_terms(const Transfer& transfer, PaymentTerms& terms);
+  bool try_guard(const Fence& fence, Payment& payment) const;
 
   const api::Core& core_;
   AccountCache accounts_;
   std::deque<LedgerInfo> ledgers_;
   const LedgerInfo* last_ledger_ = nullptr;
-  PaymentRequest request_{Payment(PaymentId{})};
 };
 
 // Returns whether NamedTransfer may get another answer than this refusal of a resolved request.

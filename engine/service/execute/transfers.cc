@@ -4,20 +4,10 @@
 #include <mutex>
 
 #include "api/book_impl.h"
+#include "book/pay/request_prefetch.h"
 
 namespace casbook::service {
 namespace {
-
-client::Paid view_plain_receipt(const Receipt& receipt) {
-  return {receipt.position, receipt.time_ms, receipt.replayed};
-}
-
-Result<Receipt> commit_resolved(const PaymentRequest& request, Session& session) {
-  if (request.terms.kind == PaymentKind::payment) return session.pay(request.payment);
-  Receipt receipt;
-  return SessionAccess::impl_of(session).pay_compound(
-      book::Compound::of_one(request.payment, request.terms), {.timeout = {}}, {&receipt, 1});
-}
 
 TransferOutcome to_outcome(Result<AnyAnswer> answer) {
   if (!answer) return answer.error();
@@ -26,6 +16,19 @@ TransferOutcome to_outcome(Result<AnyAnswer> answer) {
 }
 
 }  // namespace
+
+void prefetch_further(std::span<const PreparedTransfer> transfers, const api::Core& core) {
+  for (const auto& [request, key] : transfers)
+    if (request.terms.kind != PaymentKind::payment)
+      book::prefetch_linked_holds(core.store, core.tables, request.payment, request.terms);
+}
+
+Result<client::Paid> commit_prepared(const PreparedTransfer& transfer, Session& session) {
+  const Result<Receipt> receipt =
+      SessionAccess::impl_of(session).commit_prefetched(transfer.request, transfer.key);
+  if (!receipt) return receipt.error();
+  return client::Paid{receipt->position, receipt->time_ms, receipt->replayed};
+}
 
 [[gnu::noinline]] Result<AnyAnswer> TransferExecutor::execute_named(const AnyRequest& request,
                                                                     Session& session,
@@ -39,20 +42,35 @@ TransferOutcome to_outcome(Result<AnyAnswer> answer) {
   return refusal ? transfer.explain(*refusal) : transfer.commit(session);
 }
 
-Result<AnyAnswer> TransferExecutor::execute_resolved(const AnyRequest& request,
-                                                     const PaymentRequest& resolved,
-                                                     Session& session) {
-  const Result<Receipt> receipt = commit_resolved(resolved, session);
-  if (receipt) return AnyAnswer(view_plain_receipt(*receipt));
-  const bool is_final = !may_depend_on_lookup(resolved, receipt.error());
-  return execute_named(request, session, is_final ? &receipt.error() : nullptr);
+bool TransferExecutor::try_prepare(const Transfer& transfer, Session& session,
+                                   PreparedTransfer& into) {
+  if (!names_.try_resolve(transfer, into.request)) return false;
+  SessionAccess::impl_of(session).prefetch(into.request, into.key);
+  return true;
+}
+
+Result<client::Paid> TransferExecutor::review(const AnyRequest& request,
+                                              const PreparedTransfer& transfer,
+                                              const Error& refusal, Session& session) {
+  const bool is_final = !may_depend_on_lookup(transfer.request, refusal);
+  const auto answer = execute_named(request, session, is_final ? &refusal : nullptr);
+  return answer ? Result(std::get<client::Paid>(*answer)) : answer.error();
+}
+
+Result<client::Paid> TransferExecutor::execute_prepared(const AnyRequest& request,
+                                                        const PreparedTransfer& transfer,
+                                                        Session& session) {
+  Result<client::Paid> paid = commit_prepared(transfer, session);
+  if (!paid) paid = review(request, transfer, paid.error(), session);
+  return paid;
 }
 
 Result<AnyAnswer> TransferExecutor::execute(const AnyRequest& request, Session& session) {
   const Transfer* const single = std::get_if<Transfer>(&request);
-  const PaymentRequest* const resolved = single ? names_.try_resolve(*single) : nullptr;
-  return resolved ? execute_resolved(request, *resolved, session)
-                  : execute_named(request, session, nullptr);
+  if (!single || !try_prepare(*single, session, prepared_[0]))
+    return execute_named(request, session, nullptr);
+  const auto paid = execute_prepared(request, prepared_[0], session);
+  return paid ? Result(AnyAnswer(*paid)) : paid.error();
 }
 
 bool TransferExecutor::try_read_batch(std::string_view bytes) {
@@ -67,17 +85,26 @@ bool TransferExecutor::try_read_batch(std::string_view bytes) {
   return true;
 }
 
-// The session overlaps their cache misses, and wakes the daemon once. Smaller parts would each
-// become an entry of their own, and cost every host a sync.
-void TransferExecutor::pay_plain_ones(Session& session) {
-  if (plain_.empty()) return;
-  receipts_.assign(plain_.size(), Receipt{});
-  session.pay_batch(plain_, receipts_);
-  plain_.clear();
-  for (const Result<Receipt>& receipt : receipts_) {
-    const AnyRequest& request = std::get<0>(requests_[outcomes_.size()]);
-    outcomes_.push_back(receipt ? view_plain_receipt(*receipt)
-                                : to_outcome(execute_named(request, session, &receipt.error())));
+// Each round prepares some requests, and executes them and the one that has ended the round.
+void TransferExecutor::execute_read(Session& session) {
+  prepared_.resize(kPreparedTransfersMax);
+  outcomes_.clear();
+  const auto request_at = [this](size_t index) -> auto& { return std::get<0>(requests_[index]); };
+  while (outcomes_.size() < request_count_) {
+    const size_t first = outcomes_.size();
+    const size_t count_max = std::min(request_count_ - first, prepared_.size());
+    size_t count = 0;
+    for (; count < count_max; ++count) {
+      const auto* const single = std::get_if<Transfer>(&request_at(first + count));
+      if (!single || !try_prepare(*single, session, prepared_[count])) break;
+    }
+    prefetch_further(std::span(prepared_).first(count), core_);
+    for (size_t i = 0; i < count; ++i) {
+      const auto paid = execute_prepared(request_at(first + i), prepared_[i], session);
+      paid ? outcomes_.emplace_back(*paid) : outcomes_.emplace_back(paid.error());
+    }
+    if (count < count_max)
+      outcomes_.push_back(to_outcome(execute_named(request_at(first + count), session, nullptr)));
   }
 }
 
@@ -85,22 +112,7 @@ Result<api::BatchCall::Answer> TransferExecutor::execute_batch(std::string_view 
                                                                const api::CallContext& call) {
   if (!try_read_batch(bytes))
     return base::error_of(Code::damaged, "a forwarded batch is malformed");
-  plain_.clear();
-  outcomes_.clear();
-  for (const auto& family : std::span(requests_).first(request_count_)) {
-    const AnyRequest& request = std::get<0>(family);
-    const Transfer* const single = std::get_if<Transfer>(&request);
-    const PaymentRequest* const resolved = single ? names_.try_resolve(*single) : nullptr;
-    const bool is_plain = resolved && resolved->terms.kind == PaymentKind::payment;
-    if (is_plain) {
-      plain_.push_back(resolved->payment);
-      continue;
-    }
-    pay_plain_ones(call.session);
-    outcomes_.push_back(to_outcome(resolved ? execute_resolved(request, *resolved, call.session)
-                                            : execute_named(request, call.session, nullptr)));
-  }
-  pay_plain_ones(call.session);
+  execute_read(call.session);
   api::BatchCall::Answer answer{.is_all_recorded = true};
   size_t detail_bytes = 0;
   for (TransferOutcome& outcome : outcomes_) {

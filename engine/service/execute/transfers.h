@@ -19,6 +19,19 @@ inline bool needs_search(const Error& error) {
 using TransferOutcome = std::variant<client::Paid, std::vector<client::Paid>, Error>;
 constexpr size_t kBatchTransfersMax = 1024;  // Each batch may cost every host a sync.
 
+// A transfer whose names are resolved, and whose cells are on their way into the cache. Any session
+// of the same file can commit it.
+struct PreparedTransfer {
+  PaymentRequest request{Payment(PaymentId{})};
+  book::PaymentIds::Key key{};
+};
+// The cells of so many transfers stay in a core's own cache.
+constexpr size_t kPreparedTransfersMax = 32;
+// Prefetches the cells that those of these transfers point to. Call it before the first commit.
+void prefetch_further(std::span<const PreparedTransfer> transfers, const api::Core& core);
+// Pass a refusal on to TransferExecutor::review().
+Result<client::Paid> commit_prepared(const PreparedTransfer& transfer, Session& session);
+
 // It commits at the level `memory`, with the session's stamp, and never waits. One thread at a
 // time.
 class TransferExecutor {
@@ -30,6 +43,13 @@ class TransferExecutor {
   // Precondition: the request is a Transfer or a Linked.
   Result<AnyAnswer> execute(const AnyRequest& request, Session& session);
 
+  // These two do the same in steps, with commit_prepared() between them, so that the cache misses
+  // of several transfers overlap. The first returns false if the transfer needs execute().
+  bool try_prepare(const Transfer& transfer, Session& session, PreparedTransfer& into);
+  // Words the refusal, or tries again if a lookup may change it.
+  Result<client::Paid> review(const AnyRequest& request, const PreparedTransfer& transfer,
+                              const Error& refusal, Session& session);
+
   // Executes the transfers in their order. Errors: damaged, and then none has run; the reason why
   // the book is shut, after which the whole batch has to be sent again.
   Result<api::BatchCall::Answer> execute_batch(std::string_view bytes,
@@ -39,20 +59,19 @@ class TransferExecutor {
   // With a `refusal`, it only words that one.
   Result<AnyAnswer> execute_named(const AnyRequest& request, Session& session,
                                   const Error* refusal);
-  Result<AnyAnswer> execute_resolved(const AnyRequest& request, const PaymentRequest& resolved,
-                                     Session& session);
+  Result<client::Paid> execute_prepared(const AnyRequest& request, const PreparedTransfer& transfer,
+                                        Session& session);
   bool try_read_batch(std::string_view bytes);
-  void pay_plain_ones(Session& session);
+  void execute_read(Session& session);
 
   const Book& book_;
   const api::Core& core_;
   CachedNames names_;
+  std::vector<PreparedTransfer> prepared_ = std::vector<PreparedTransfer>(1);
 
   // Of the batch that is running. They keep their memory.
   std::vector<std::variant<AnyRequest>> requests_;
   size_t request_count_ = 0;
-  std::vector<Payment> plain_;  // of the next requests without an outcome
-  std::vector<Result<Receipt>> receipts_;
   std::vector<TransferOutcome> outcomes_;
 };
 

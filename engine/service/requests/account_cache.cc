@@ -1,7 +1,5 @@
 #include "service/requests/account_cache.h"
 
-#include <bit>
-
 #include <boost/container/static_vector.hpp>
 
 #include "base/assert.h"
@@ -12,8 +10,7 @@ namespace casbook::service {
 
 namespace {
 
-constexpr uint64_t kCacheSlotsMax = 1 << 17;  // for 4 MiB of entries
-constexpr uint64_t kCacheSlotsPerAccount = 4;
+constexpr size_t kCacheEntriesMax = 1 << 17;  // 8 MiB
 
 // Prefetches what book::Accounts::find() reads for an ID. It repeats the directory's hash function.
 // If the two ever differ, look-ups become slower but stay correct.
@@ -70,13 +67,9 @@ class DirectoryHint {
 
 }  // namespace
 
-AccountCache::AccountCache(const api::Core& core)
-    : core_(core),
-      slots_(std::min(std::bit_ceil(kCacheSlotsPerAccount * (core.tables.reserved_accounts() + 1)),
-                      kCacheSlotsMax)) {}
-
 std::optional<Account> AccountCache::find(std::string_view word) {
-  if (const uint16_t index = find_slot(word, hash_word(word))) return entries_[index].account;
+  if (const Entry& entry = find_entry(word, hash_word(word)); entry.word_bytes != 0)
+    return entry.account;
   const auto id = AccountId::parse(word);
   return id ? find_in_book(word, *id) : std::nullopt;
 }
@@ -93,11 +86,11 @@ void AccountCache::find_all(std::span<const std::string_view> words,
   std::array<size_t, kWordsMax> hashes;
   for (size_t i = 0; i < words.size(); ++i) hashes[i] = hash_word(words[i]);
   for (const size_t hash : std::span(hashes).first(words.size()))
-    base::prefetch(&entries_[slots_[hash & (slots_.size() - 1)]]);
+    base::prefetch(&entries_[hash & (entries_.size() - 1)]);
   boost::container::static_vector<Miss, kWordsMax> misses;
   for (size_t i = 0; i < words.size(); ++i) {
-    if (const uint16_t index = find_slot(words[i], hashes[i])) {
-      accounts[i] = entries_[index].account;
+    if (const Entry& entry = find_entry(words[i], hashes[i]); entry.word_bytes != 0) {
+      accounts[i] = entry.account;
       continue;
     }
     accounts[i].reset();
@@ -115,24 +108,33 @@ size_t AccountCache::hash_word(std::string_view word) const {
   return base::hash_bytes(word.data(), word.size(), core_.store.mapping().geometry().hash_seed);
 }
 
-// Returns the word's slot, or the empty one that it would get.
-uint16_t& AccountCache::find_slot(std::string_view word, size_t hash) {
+// Returns the word's entry, or the free one that it would get.
+AccountCache::Entry& AccountCache::find_entry(std::string_view word, size_t hash) {
   for (;; ++hash) {
-    uint16_t& slot = slots_[hash & (slots_.size() - 1)];
-    if (slot == 0 || entries_[slot].holds(word)) return slot;
+    Entry& entry = entries_[hash & (entries_.size() - 1)];
+    if (entry.word_bytes == 0 || entry.holds(word)) return entry;
   }
+}
+
+// The largest table begins anew.
+void AccountCache::make_room() {
+  if (entries_.size() == kCacheEntriesMax) {
+    std::ranges::fill(entries_, Entry{});
+    used_count_ = 0;
+    return;
+  }
+  for (const Entry& entry : std::exchange(entries_, std::vector<Entry>(2 * entries_.size())))
+    if (const std::string_view word(entry.word, entry.word_bytes); !word.empty())
+      find_entry(word, hash_word(word)) = entry;
 }
 
 std::optional<Account> AccountCache::find_in_book(std::string_view word, const AccountId& id) {
   const auto found = core_.accounts.find(id);
   if (!found) return std::nullopt;
   if (word.size() > sizeof(Entry::word)) return *found;
-  if (entries_.size() == slots_.size() / 2) {
-    entries_.resize(1);
-    std::ranges::fill(slots_, 0);
-  }
-  find_slot(word, hash_word(word)) = static_cast<uint16_t>(entries_.size());
-  Entry& entry = entries_.emplace_back();
+  if (used_count_ == entries_.size() / 2) make_room();
+  Entry& entry = find_entry(word, hash_word(word));
+  used_count_ += entry.word_bytes == 0;
   entry.account = *found;
   entry.word_bytes = static_cast<uint8_t>(word.copy(entry.word, sizeof entry.word));
   return *found;

@@ -19,8 +19,12 @@ class AccountCache {
   static constexpr size_t kWordsMax = 32;
 
   // `core` must outlive the cache.
-  explicit AccountCache(const api::Core& core);
+  explicit AccountCache(const api::Core& core) : core_(core) {}
 
+  // Starts to load what find() reads first.
+  void prefetch(std::string_view word) const {
+    base::prefetch(&entries_[hash_word(word) & (entries_.size() - 1)]);
+  }
   // Returns nothing if the word is not a valid ID, or if no account has that ID.
   std::optional<Account> find(std::string_view word);
   // Sets accounts[i] to find(words[i]), and overlaps the cache misses of the look-ups.
@@ -31,7 +35,7 @@ class AccountCache {
  private:
   struct alignas(64) Entry {
     Account account{};
-    uint8_t word_bytes = 0;
+    uint8_t word_bytes = 0;  // 0 in a free entry
     char word[55] = {};
 
     bool holds(std::string_view wanted) const {
@@ -40,13 +44,14 @@ class AccountCache {
   };
 
   size_t hash_word(std::string_view word) const;
-  uint16_t& find_slot(std::string_view word, size_t hash);
+  Entry& find_entry(std::string_view word, size_t hash);
+  void make_room();
   std::optional<Account> find_in_book(std::string_view word, const AccountId& id);
 
   const api::Core& core_;
-  // The entries are dense, so that they occupy few pages. A slot has the index of one, or 0.
-  std::vector<Entry> entries_ = std::vector<Entry>(1);
-  std::vector<uint16_t> slots_;  // at most half full, and the size is a power of two
+  // It is at most half full, and its size is a power of two.
+  std::vector<Entry> entries_ = std::vector<Entry>(64);
+  size_t used_count_ = 0;
 };
 
 }  // namespace casbook::service

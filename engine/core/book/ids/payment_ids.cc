@@ -92,6 +92,15 @@ std::optional<IdAnswer> PaymentIds::find(const Key& key, const IdScope& scope) c
   return complete_from_disk(key, gone_ms, in_table, scope).answer;
 }
 
+std::optional<IdAnswer> PaymentIds::find_in_table(const PaymentId& id) const {
+  Key key;
+  make_key(id, key);
+  CellImage image;
+  int64_t gone_ms = 0;
+  const auto found = locate(key, kAnyId, image, gone_ms);
+  return found ? std::optional(answer_of(image, found->entry)) : std::nullopt;
+}
+
 PaymentIds::DiskAnswer PaymentIds::complete_from_disk(const Key& key, int64_t gone_ms,
                                                       std::optional<IdAnswer> in_table,
                                                       const IdScope& scope) const {

@@ -111,6 +111,8 @@ class PaymentIds {
   // Without a session; writes nothing. The answer may be kUnreadable.
   std::optional<IdAnswer> find(const PaymentId& id, const IdScope& scope = kAnyId) const;
   std::optional<IdAnswer> find(const Key& key, const IdScope& scope = kAnyId) const;
+  // Does not look on disk, so it can miss an ID that has been spilled.
+  std::optional<IdAnswer> find_in_table(const PaymentId& id) const;
 
   // Returns the position up to which the book may have used an id twice, because it had a finite
   // window before its conversion. It is 0 in any other book.

@@ -17,6 +17,8 @@ struct Compound {
   std::span<const PaymentTerms> terms;  // one for each payment, or none if all are plain
   bool is_list = false;
   PayerSlot slot{};  // of its payments that have no postings
+  // The key of its only ID, if CompoundPayer::prefetch() has had the request in the same file.
+  const PaymentIds::Key* prefetched = nullptr;
 
   static Compound of_one(const Payment& payment, const PaymentTerms& terms) {
     return {{&payment, 1}, {&terms, 1}};

@@ -39,12 +39,18 @@ void CompoundPayer::Attempt::refuse(Error error) {
   if (!refusal || error.code < refusal->code) refusal = std::move(error);
 }
 
+void CompoundPayer::prefetch(const Payment& payment, const PaymentTerms& terms,
+                             PaymentIds::Key& key) const {
+  prefetch_request(store_, tables_, ids_, payment, terms, key);
+}
+
 Result<void> CompoundPayer::pay(const Compound& request, std::span<const Guard> guards,
                                 std::span<Receipt> receipts) {
   PaymentIds::Key last_key;
-  for (size_t p = 0; p < request.payments.size(); ++p)
-    prefetch_request(store_, tables_, ids_, request.payments[p], request.terms_of(p), last_key);
-  if (common_.try_pay(request, guards, last_key, receipts[0])) return {};
+  for (size_t p = 0; !request.prefetched && p < request.payments.size(); ++p)
+    prefetch(request.payments[p], request.terms_of(p), last_key);
+  const PaymentIds::Key& key = request.prefetched ? *request.prefetched : last_key;
+  if (common_.try_pay(request, guards, key, receipts[0])) return {};
   for (size_t p = 0; p < request.payments.size(); ++p) contents_[p] = content_of(request, p);
   balances_.clear();
   named_slot_ = request.slot;

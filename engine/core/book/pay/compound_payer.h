@@ -24,6 +24,8 @@ class CompoundPayer {
         plan_(store_, tables, ids_, holds_),
         common_(writer, tables, ids_, plan_, set_) {}
 
+  // Starts to load the cells of a payment, and computes the key of its ID.
+  void prefetch(const Payment& payment, const PaymentTerms& terms, PaymentIds::Key& key) const;
   // Precondition: check_compound(). `guards` stand for those of all payments, in order; there is a
   // receipt for each payment.
   Result<void> pay(const Compound& request, std::span<const Guard> guards,

@@ -6,12 +6,24 @@
 namespace casbook::book {
 namespace {
 
+// In a table that is half full, most searches end at one of these.
+constexpr uint32_t kProbes = 2;
+
 [[gnu::always_inline]] inline void prefetch_cell(const commit::Store& store, Unit unit,
                                                  uint32_t words) {
   const auto* const first = reinterpret_cast<const std::byte*>(&store.cell(unit));
 #pragma GCC unroll 8
   for (uint64_t line = 0; line < commit::units_of(words); ++line)
     base::prefetch_for_write(first + line * commit::kUnitBytes);
+}
+
+void prefetch_links(const commit::Store& store, const Tables& tables, uint64_t index) {
+  if (index != 0 && index < tables.hold_cells())
+    prefetch_cell(store, tables.hold(index), kHoldLinks + 1);
+}
+
+uint64_t glance(const commit::Store& store, Unit unit, uint32_t word) {
+  return store.cell(unit).word(word).lo.load_relaxed();  // Relaxed: it is only a hint.
 }
 
 }  // namespace
@@ -21,8 +33,6 @@ void prefetch_request(const commit::Store& store, const Tables& tables, const Pa
   const bool is_hold = terms.kind == PaymentKind::hold;
   const bool changes_ring = is_hold || is_step_of_hold(terms.kind);
   if (changes_ring) {
-    // In a table that is half full, most searches end at one of these.
-    constexpr uint64_t kProbes = 2;
     const HoldTable table(store, tables);
     const uint64_t hash = table.hash_of(HoldKey::of_hold(is_hold ? payment.id() : terms.related));
     for (uint32_t part = 0; part <= table.doublings(); ++part)
@@ -42,10 +52,35 @@ void prefetch_request(const commit::Store& store, const Tables& tables, const Pa
   prefetch_cell(store, tables.payments(key.home), tables.id_bucket().words);
 }
 
+void prefetch_linked_holds(const commit::Store& store, const Tables& tables, const Payment& payment,
+                           const PaymentTerms& terms) {
+  if (terms.kind == PaymentKind::hold && !postings_of(payment).empty()) {
+    const uint32_t account = postings_of(payment)[0].account.index;
+    if (account < tables.account_count())
+      prefetch_links(store, tables, glance(store, tables.profile(account), kHolds) >> 32);
+  }
+  if (!is_step_of_hold(terms.kind)) return;
+  const HoldTable table(store, tables);
+  const uint64_t hash = table.hash_of(HoldKey::of_hold(terms.related));
+  for (uint32_t step = 0; step < kProbes; ++step) {
+    const uint64_t links = glance(store, tables.hold(table.probe(hash, {0, step})), kHoldLinks);
+    prefetch_links(store, tables, links >> 32);
+    prefetch_links(store, tables, links & UINT32_MAX);
+  }
+}
+
+void prefetch_minimum(const commit::Store& store, const Tables& tables, const Payment& payment) {
+  for (const Posting& posting : postings_of(payment)) {
+    if (posting.side != Side::debit || posting.account.index >= tables.account_count()) continue;
+    commit::Cell& profile = store.cell(tables.profile(posting.account.index));
+    base::prefetch(&profile);
+    base::prefetch(&profile.word(kMinAvailable));
+  }
+}
+
 void prefetch_neighbours(const commit::Store& store, const Tables& tables, const HoldCell& hold) {
-  for (const uint32_t index : {hold.older(), hold.newer()})
-    if (index != 0 && index < tables.hold_cells())
-      prefetch_cell(store, tables.hold(index), kHoldLinks + 1);
+  prefetch_links(store, tables, hold.older());
+  prefetch_links(store, tables, hold.newer());
 }
 
 }  // namespace casbook::book

@@ -1,5 +1,6 @@
 #include "gateway/payments/prefetch.h"
 
+#include "api/session_impl.h"
 #include "base/assert.h"
 
 namespace casbook::gateway {
@@ -29,11 +30,13 @@ void prefetch_payments(BookFile& file, std::span<const RequestReader> requests,
   CASBOOK_ASSERT(requests.size() <= kPrefetchedRequestsMax);
   std::array<std::string_view, kPrefetchedRequestsMax> ids;
   std::array<std::string_view, AccountCache::kWordsMax> names;
+  std::array<const client::Transfer*, kPrefetchedRequestsMax> transfers{};
   size_t count = 0;
   for (const RequestReader& request : requests) {
     if (request.is_frame()) {
       const auto* const transfer = decoded[&request - requests.data()].find<client::Transfer>();
       if (!transfer || transfer->postings.empty()) continue;
+      transfers[count] = transfer;
       ids[count] = transfer->id;
       names[2 * count] = transfer->postings[0].account;
       names[2 * count + 1] = transfer->postings[transfer->postings.size() > 1].account;
@@ -52,12 +55,18 @@ void prefetch_payments(BookFile& file, std::span<const RequestReader> requests,
   if (count < 2) return;
   std::array<std::optional<Account>, AccountCache::kWordsMax> accounts;
   file.accounts().find_all(std::span(names).first(2 * count), std::span(accounts).first(2 * count));
+  PaymentRequest request{Payment(PaymentId{})};
   for (size_t i = 0; i < count; ++i) {
     const auto id = ExternalId::parse(ids[i]);
     if (!id || !accounts[2 * i] || !accounts[2 * i + 1]) continue;
-    Payment payment(PaymentId{*id});
+    Payment& payment = *std::construct_at(&request.payment, PaymentId{*id});
     payment.debit(*accounts[2 * i], 1).credit(*accounts[2 * i + 1], 1);
-    file.session().prefetch(payment);
+    request.terms.kind = transfers[i] ? transfers[i]->kind : PaymentKind::payment;
+    if (book::is_step_of_hold(request.terms.kind))
+      if (const auto hold = ExternalId::parse(transfers[i]->related))
+        request.terms.related = {*hold};
+    book::PaymentIds::Key key;
+    SessionAccess::impl_of(file.session()).prefetch(request, key);
   }
 }
 

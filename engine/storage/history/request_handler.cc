@@ -10,6 +10,7 @@
 #include "history/account_page.h"
 #include "history/book_history.h"
 #include "history/catalog_calls.h"
+#include "log/durable.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
 
@@ -171,6 +172,28 @@ Result<HistoryReply> answer_kind(BookHistory& history, const HistoryRequest& req
   return answer_page(history, request, must_stop);
 }
 
+// A page waits for the disk only if it may have one of the newest records, or if its bounds depend
+// on them.
+Timeline::Tail choose_tail_of_page(const api::Core& core, const HistoryRequest& request) {
+  const bool has_period =
+      request.from_ms != HistoryRequest::kNoTime || request.to_ms != HistoryRequest::kNoTime;
+  if (has_period || request.account >= core.tables.account_count() ||
+      book::SlotTable(core.store).head().is_member())
+    return Timeline::Tail::awaited;
+  const commit::Unit account = core.tables.account(request.account);
+  const Position paid{commit::peek_word(core.store, account, book::kAvailable).version};
+  if (paid > log::durable_position(core.store)) return Timeline::Tail::awaited;
+  return Timeline::Tail::omitted;
+}
+
+Timeline::Tail choose_tail(const api::Core& core, const HistoryRequest& request) {
+  if (request.kind == HistoryKind::oldest_first || request.kind == HistoryKind::newest_first)
+    return choose_tail_of_page(core, request);
+  const bool needs_tail = request.kind == HistoryKind::payment ? request.position == Position{}
+                                                               : request.kind == HistoryKind::held;
+  return needs_tail ? Timeline::Tail::awaited : Timeline::Tail::omitted;
+}
+
 Error explain_gap(BookHistory& history, Error error) {
   // This comes first, because a later read may list the files again and find the gap filled.
   if (history.is_fetching())
@@ -199,12 +222,8 @@ Result<HistoryReply> answer_request(const std::shared_ptr<Catalog>& catalog,
   if (request.book != api::BookFingerprint::of(*catalog->core())) return Code::book_moved;
   if (request.kind < HistoryKind::payment || request.kind > HistoryKind::listed)
     return base::bad_argument("kind: expected 1 to 8");
-  const bool needs_tail = request.kind == HistoryKind::payment
-                              ? request.position == Position{}
-                              : request.kind < HistoryKind::records;
   auto timeline = std::make_unique<Timeline>(catalog);
-  const auto opened =
-      timeline->open(needs_tail ? Timeline::Tail::awaited : Timeline::Tail::omitted);
+  const auto opened = timeline->open(choose_tail(*catalog->core(), request));
   if (!opened) return opened.error();
   BookHistory history(BookAccess::wrap(catalog->core()), std::move(timeline));
   auto reply = answer_kind(history, request, call, must_stop);

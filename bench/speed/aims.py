@@ -37,19 +37,27 @@ def compare_rate(row: str, bound: float) -> Aim:
     return compare(f"{ROWS[row].title}: rate", "settled_rate", bound, row)
 
 
+def compare_p99(row: str, bound: float) -> Aim:
+    return compare(f"{ROWS[row].title}: p99", "p99_ms", bound, row)
+
+
 AIMS = [
-    compare_rate("payments", 2),
+    compare_rate("payments", 2.2),
     compare_rate("fee", 3),
-    compare_rate("card", 2),
-    compare_rate("card-url", 1.5),
+    compare_rate("card", 2.2),
+    compare_rate("card-url", 2),
     compare_rate("threads", 4),
     compare_rate("card-threads", 3),
     compare_rate("processes", 3),
-    compare_rate("card-processes", 2),
-    compare_rate("leader", 1.3),
-    compare_rate("follower", 1.1),
-    compare("p99 of the card flow at full load", "p99_ms", 0.1, "card"),
-    compare("Median time of a statement of 100 lines", "idle statement p50_ms", 2, "reads"),
+    compare_rate("card-processes", 3),
+    compare_rate("leader", 2),
+    compare_rate("follower", 1.7),
+    compare("Median time of a statement of 100 lines", "idle statement p50_ms", 0.5, "reads"),
+    compare_p99("payments-half", 0.1),
+    compare_p99("card-half", 0.1),
+    compare_p99("leader-half", 0.2),
+    *(compare_p99(row, 1) for row in ("payments", "card", "card-url", "card-processes", "leader", "follower")),
+    compare("p99 of a statement at full load", "full statement p99_ms", 1, "reads"),
     Aim("The library's instructions for a durable payment", "payment library", 4000, "instructions"),
     Aim("The library's instructions for a hold", "hold library", 10_000, "instructions"),
     Aim("The library's instructions for a capture", "capture library", 10_000, "instructions"),
@@ -64,5 +72,5 @@ AIMS = [
     compare_rate("gateway", 2.1),
     Aim("Median time of one caller's payment, to a bare sync", "p50_ms", 1.4, "single", "single", "", "bare_sync_ms"),
     compare("p99 at 10,000 card requests a second", "p99_ms", 0.1, "card-paced"),
-    compare("Memory", "memory_mb", 0.15, "gateway"),
+    compare("Memory", "memory_mb", 0.2, "payments"),
 ]

@@ -21,7 +21,7 @@ class Pair(NamedTuple):
 
 
 RATES = [Pair(row.title, name, "settled_rate") for name, row in ROWS.items()
-         if row.measure is Measure.WRITES and "rate" not in row.load]
+         if row.measure is Measure.WRITES and not row.is_paced]
 CLIENT_RATES = [pair for pair in RATES if ROWS[pair.row].way.uses_client]
 BATCH_RATES = [pair for pair in RATES if pair not in CLIENT_RATES]
 LATENCIES = [
@@ -29,6 +29,9 @@ LATENCIES = [
     Pair("One blocking caller, p99", "single", "p99_ms"),
     Pair("10,000 card requests a second, median", "card-paced", "p50_ms"),
     Pair("10,000 card requests a second, p99", "card-paced", "p99_ms"),
+    Pair("Payments at half of TigerBeetle's rate, p99", "payments-half", "p99_ms"),
+    Pair("Card flow at half of its rate, p99", "card-half", "p99_ms"),
+    Pair("Three hosts at half of its rate, p99", "leader-half", "p99_ms"),
     Pair("Card flow at full load, median", "card", "p50_ms"),
     Pair("Card flow at full load, p99", "card", "p99_ms"),
     Pair("A statement of 100 lines, median", "reads", "idle statement p50_ms"),

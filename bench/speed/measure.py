@@ -27,7 +27,7 @@ from bench.speed.draw import draw_chart
 from bench.speed.init_book import InitBook
 from bench.speed.report import format_report
 from bench.speed.results import BASELINE, CASBOOK, TIGERBEETLE, Results, Sample, Subject
-from bench.speed.rows import ROWS, TINY, Scale, find_tigerbeetle_row
+from bench.speed.rows import ROWS, TINY, Row, Scale, find_tigerbeetle_row
 from bench.speed.tigerbeetle import TigerBeetle
 from bench.speed.turn import measure_turn
 from harness.polling import Failure
@@ -105,7 +105,8 @@ def choose_scale(options: argparse.Namespace) -> Scale:
 def list_subjects(rows: list[str], programs: dict[str, Path], driver: Path) -> list[Subject]:
     """Returns what each turn measures. The systems of a row are neighbours."""
     subjects = []
-    for name in (name for name in ROWS if name in rows or "all" in rows):
+    wanted = {*rows, *(ROWS[name].capacity_row for name in rows if name != "all")}
+    for name in (name for name in ROWS if name in wanted or "all" in wanted):
         for system, program in programs.items():
             if system == TIGERBEETLE:
                 subjects += [Subject(find_tigerbeetle_row(name), system)] if ROWS[name].has_tigerbeetle else []
@@ -116,9 +117,20 @@ def list_subjects(rows: list[str], programs: dict[str, Path], driver: Path) -> l
     return list(dict.fromkeys(subjects))
 
 
-def measure_subject(subject: Subject, program: Path, build: Path, scale: Scale) -> Sample:
+def set_offered_rate(row: Row, results: Results) -> Row | None:
+    """The capacity is TigerBeetle's in its first turn, or casbook's in a run without it. Returns None without one."""
+    if not row.capacity_row:
+        return row
+    is_compared = bool(results.list_turns(Subject(row.capacity_row, TIGERBEETLE)))
+    capacities = results.list_values(Subject(row.capacity_row, TIGERBEETLE if is_compared else CASBOOK), "settled_rate")
+    return dataclasses.replace(row, load={**row.load, "rate": round(capacities[0] / 2)}) if capacities else None
+
+
+def measure_subject(subject: Subject, program: Path, build: Path, scale: Scale, results: Results) -> Sample:
     """Starts new servers for one turn. Returns an empty sample if the turn fails."""
-    row = ROWS[subject.row]
+    row = set_offered_rate(ROWS[subject.row], results)
+    if not row:
+        return {}
     if scale is not TINY:
         os.sync()  # Otherwise the disk would still be deleting the files of the last turn.
     try:
@@ -158,7 +170,7 @@ def main() -> int:
         for subject in subjects:
             print(f"scripts/bench: {time.strftime('%X')} turn {turn} of {options.turns}: {subject.row}, {subject.system}",
                   file=sys.stderr)
-            results.add(subject, measure_subject(subject, programs[subject.system], build, scale))
+            results.add(subject, measure_subject(subject, programs[subject.system], build, scale, results))
             write_files(results, options.out)
         subjects.reverse()  # A drift of the machine then favours no system.
     print(format_report(results))

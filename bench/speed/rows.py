@@ -68,7 +68,12 @@ class Row:
     arena: Load = dataclasses.field(default_factory=dict)  # replaces init's limits
     has_tigerbeetle: bool = True
     tigerbeetle_row: str = ""  # the row that measures TigerBeetle instead, because its work is the same
+    capacity_row: str = ""  # Both systems are offered half of TigerBeetle's rate in that earlier row.
     is_default: bool = True
+
+    @property
+    def is_paced(self) -> bool:
+        return "rate" in self.load or bool(self.capacity_row)
 
 
 ROWS = {
@@ -85,6 +90,9 @@ ROWS = {
     "leader": Row("Payments on the leader of three", PURCHASES, host_count=3),
     "follower": Row("Payments on a follower", PURCHASES, host_count=3, is_on_follower=True, tigerbeetle_row="leader"),
     "card-follower": Row("Card flow on a follower", CARD, host_count=3, is_on_follower=True, is_default=False),
+    "payments-half": Row("Payments at half of TigerBeetle's rate", PURCHASES, capacity_row="payments"),
+    "card-half": Row("Card flow at half of TigerBeetle's rate", CARD, capacity_row="card"),
+    "leader-half": Row("Three hosts at half of TigerBeetle's rate", PURCHASES, host_count=3, capacity_row="leader"),
     "card-paced": Row("10,000 card requests a second", {**CARD, "rate": 10_000}),
     "single": Row("One blocking caller", PURCHASES, measure=Measure.LONE_CALLER, thread_count=1),
     "reads": Row("Statements and lookups", measure=Measure.READS),

@@ -18,7 +18,7 @@ from bench.speed.callgrind import UNKNOWN, Source, attribute_costs, parse_profil
 from bench.speed.draw import PANELS
 from bench.speed.init_book import BOOK, InitBook
 from bench.speed.instructions import COMMIT, PLAN, PROGRAM, QUEUE, RESOLVER, find_source
-from bench.speed.measure import list_subjects
+from bench.speed.measure import list_subjects, set_offered_rate
 from bench.speed.report import STAGE_TITLE, TABLES, format_aim, format_stages
 from bench.speed.results import BASELINE, CASBOOK, TIGERBEETLE, Results, Subject
 from bench.speed.rows import ROWS, TINY
@@ -124,12 +124,23 @@ class Measure(unittest.TestCase):
         for own_rate, other_rate in ((10, 1), (None, 7), (15, 10), (3, 100)):
             results.add(Subject("payments", CASBOOK), {"settled_rate": own_rate} if own_rate else {})
             results.add(Subject("payments", TIGERBEETLE), {"settled_rate": other_rate})
-        self.assertEqual(format_aim(AIMS[0], results, [CASBOOK])[1:], ["1.50 (0.0300 to 10.0)", "at least 2", "**no**"])
+        self.assertEqual(format_aim(AIMS[0], results, [CASBOOK])[1:], ["1.50 (0.0300 to 10.0)", "at least 2.2", "**no**"])
 
     def test_rows_with_the_same_work_share_a_turn_of_tigerbeetle(self) -> None:
         programs = {CASBOOK: self.build / "casbook", TIGERBEETLE: Path("unused")}
         subjects = list_subjects(["card", "card-url", "follower"], programs, self.build / "bench/bench_load")
         self.assertEqual([row for row, system in subjects if system == TIGERBEETLE], ["card", "leader"])
+
+    def test_both_systems_are_offered_half_of_tigerbeetles_first_rate(self) -> None:
+        results = Results()
+        self.assertIsNone(set_offered_rate(ROWS["card-half"], results))
+        for own_rate, other_rate in ((900, 100), (700, 300)):
+            results.add(Subject("card", CASBOOK), {"settled_rate": own_rate})
+            results.add(Subject("card", TIGERBEETLE), {"settled_rate": other_rate})
+        row = set_offered_rate(ROWS["card-half"], results)
+        self.assertEqual(row and row.load, {"flow": "card", "rate": 50})
+        subjects = list_subjects(["card-half"], {CASBOOK: self.build / "casbook"}, self.build / "bench/bench_load")
+        self.assertEqual([subject.row for subject in subjects], ["card", "card-half"])
 
     def test_a_pool_counts_as_its_busiest_thread_and_callers_are_excluded(self) -> None:
         clock = StageClock({})

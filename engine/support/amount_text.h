@@ -39,6 +39,7 @@ inline Result<Amount> parse_posted_amount(std::string_view text, uint32_t scale)
 __extension__ using Sum = __int128;
 // Writes it as format_amount() does.
 inline std::string format_sum(Sum sum, uint32_t scale) {
+  if (sum == static_cast<Amount>(sum)) return format_amount(static_cast<Amount>(sum), scale);
   std::string text;
   for (Sum rest = sum < 0 ? -sum : sum; rest != 0 || text.size() <= scale; rest /= 10)
     text.insert(text.begin(), static_cast<char>('0' + rest % 10));

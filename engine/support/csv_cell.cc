@@ -35,6 +35,7 @@ void append_utf8(std::string& text, char32_t code) {
 
 std::string csv_cell(std::string_view text) {
   std::string cell = begins_like_formula(text) ? "'" : "";
+  if (base::is_plain<',', ';', '"', '\\'>(text)) return std::move(cell.append(text));
   for (size_t i = 0; i < text.size(); ++i) {
     // A spreadsheet that splits cells at ";" would start a formula here.
     const bool may_act = text[i] == ';' && begins_like_formula(text.substr(i + 1));

@@ -1,7 +1,8 @@
 #include "support/time_text.h"
 
 #include <chrono>
-#include <cstdio>
+#include <cstdlib>
+#include <format>
 
 namespace casbook {
 
@@ -112,12 +113,14 @@ std::string format_time(int64_t time_ms) {
   const auto whole_days = std::chrono::floor<days>(std::chrono::milliseconds(time_ms));
   const year_month_day date{sys_days(whole_days)};
   const int64_t ms = time_ms - whole_days.count() * kDayMs;
-  char text[64];
-  std::snprintf(text, sizeof text, "%04d-%02u-%02uT%02d:%02d:%02d.%03dZ",
-                static_cast<int>(date.year()), static_cast<unsigned>(date.month()),
-                static_cast<unsigned>(date.day()), static_cast<int>(ms / 3'600'000),
-                static_cast<int>(ms / 60'000 % 60), static_cast<int>(ms / 1000 % 60),
-                static_cast<int>(ms % 1000));
+  // Formatting each field with the library would cost as much as reading a payment.
+  const int year{date.year()};
+  std::string text = year < 1000 ? std::format("{:04}", year) : std::to_string(year);
+  text += "-00-00T00:00:00.000Z";
+  auto end = text.end();
+  for (int64_t field : {ms % 1000, ms / 1000 % 60, ms / 60'000 % 60, ms / 3'600'000,
+                        int64_t{unsigned{date.day()}}, int64_t{unsigned{date.month()}}})
+    for (--end; end[-1] == '0'; field /= 10) *--end = static_cast<char>('0' + field % 10);
   return text;
 }
 

@@ -26,6 +26,7 @@ constexpr bool is_keyword(std::string_view word, std::string_view keyword) {
 // Writes a byte that is not UTF-8 as \xe4, and likewise a backslash before an x, so that different
 // texts stay different.
 inline std::string as_utf8(std::string_view bytes) {
+  if (base::is_plain<'\\'>(bytes)) return std::string(bytes);
   std::string text;
   while (!bytes.empty()) {
     const size_t length = base::first_character(bytes).bytes;

@@ -1,6 +1,8 @@
 // Escapes untrusted text, so that it cannot control a terminal, a spreadsheet or a metric.
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <cstdio>
 #include <string>
 #include <string_view>
@@ -41,10 +43,22 @@ constexpr bool is_invisible(char32_t code) {
          (code >= 0x2060 && code <= 0x206f) || code == 0xfeff;
 }
 
+// Returns whether the text has only printable ASCII characters, and none of `Excluded`.
+template <char... Excluded>
+bool is_plain(std::string_view text) {
+  static constexpr auto kIsPlain = [] {
+    std::array<bool, 256> table{};
+    for (char c = ' '; c <= '~'; ++c) table[c] = ((c != Excluded) && ...);
+    return table;
+  }();
+  return std::ranges::all_of(text, [](unsigned char c) { return kIsPlain[c]; });
+}
+
 // Escapes invisible characters as \u001b unless they are in `kept`, and invalid UTF-8 as \xe4. With
 // `keeps_letters`, invalid bytes that are letters in a code page stay unchanged.
 inline std::string visible(std::string_view text, std::string_view kept = {},
                            bool keeps_letters = false) {
+  if (is_plain(text)) return std::string(text);
   std::string shown;
   shown.reserve(text.size());
   while (!text.empty()) {

@@ -220,7 +220,7 @@ void add_help_commands(Menu& menu) {
                               "Example:\n"
                               "  casbook help account open"};
   menu.plain_command(menu.root(), kVersion, [](const Common& common) {
-    print(common.json ? json_line({{"version", CASBOOK_VERSION}}) : CASBOOK_VERSION "\n");
+    print(common.json ? json_line(Json{{"version", CASBOOK_VERSION}}) : CASBOOK_VERSION "\n");
     return ExitCode::done;
   });
   auto words = std::make_shared<std::vector<std::string>>();

@@ -17,16 +17,16 @@ PaymentExport::PaymentExport(Rows rows)
            {"booked_at"},  {"user"},          {"payment_options"}, {"asked_amount"}, {"retry_of"}},
           false, true) {}
 
-Json PaymentExport::describe(const service::PaymentDetails& payment) const {
+void PaymentExport::describe(const service::PaymentDetails& payment, auto& row) const {
   const client::PaymentView& view = payment.view;
   const std::string position = std::to_string(view.position.value);
-  Json row = {{"payment_id", view.id},
-              {"code", view.code},
-              {"reference", view.reference},
-              {"payment_kind", payment_kind_name(view.kind)},
-              {"position", position},
-              {"booked_at", format_time(view.time_ms)},
-              {"user", view.user}};
+  row["payment_id"] = view.id;
+  row["code"] = view.code;
+  row["reference"] = view.reference;
+  row["payment_kind"] = payment_kind_name(view.kind);
+  row["position"] = position;
+  row["booked_at"] = format_time(view.time_ms);
+  row["user"] = view.user;
   if (const auto time = service::format_order_time(view.user_data))
     row["time"] = *time;
   else
@@ -42,7 +42,6 @@ Json PaymentExport::describe(const service::PaymentDetails& payment) const {
                                                   .closes_account = payment.closes_account});
   if (payment.ttl.count() != 0)
     row["hold_ttl"] = payment.ttl == kHoldForever ? "forever" : base::format_duration(payment.ttl);
-  return row;
 }
 
 bool PaymentExport::add(const service::PaymentDetails& payment) {
@@ -61,8 +60,8 @@ bool PaymentExport::add(const service::PaymentDetails& payment) {
   const bool is_transfer = postings.size() == 2 &&
                            (postings[0].side == Side::debit || view.kind == PaymentKind::refund) &&
                            postings[0].account != postings[1].account;
-  for (const client::PostingView& posting : is_transfer ? postings.first(1) : postings) {
-    Json row = describe(payment);
+  const auto describe_posting = [&](const client::PostingView& posting, auto& row) {
+    describe(payment, row);
     row[column_of(posting)] = posting.account;
     row["amount"] = format_amount(posting.amount, posting.scale);
     row["ledger"] = posting.ledger;
@@ -72,8 +71,9 @@ bool PaymentExport::add(const service::PaymentDetails& payment) {
                                 : format_maximum(payment.asked, posting.scale);
     if (is_transfer) row[column_of(postings[1])] = postings[1].account;
     if (!is_transfer && postings.size() > 1) row["postings"] = postings.size();
-    if (!table_.add(row)) return false;
-  }
+  };
+  for (const client::PostingView& posting : is_transfer ? postings.first(1) : postings)
+    if (!table_.add_row([&](auto& row) { describe_posting(posting, row); })) return false;
   return true;
 }
 

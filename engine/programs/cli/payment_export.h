@@ -19,7 +19,7 @@ class PaymentExport {
   bool add(const service::PaymentDetails& payment);
 
  private:
-  Json describe(const service::PaymentDetails& payment) const;
+  void describe(const service::PaymentDetails& payment, auto& row) const;
 
   std::unordered_map<std::string, std::string> refused_ids_;  // by their retry IDs
   Rows rows_;

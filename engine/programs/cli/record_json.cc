@@ -1,33 +1,30 @@
 #include "cli/record_json.h"
 
+#include <ranges>
+
 #include "cli/payment_json.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
-
-namespace {
-
-Json guards_json(const LogRecord& record) {
-  Json list = Json::array();
-  for (const Lease& guard : record.guards) list.push_back(std::to_string(guard.token.value));
-  return list;
-}
-
-}  // namespace
 
 std::string position_text(Position position) {
   return std::to_string(position.value) + " (term " + std::to_string(position.term()) + ", lsn " +
          std::to_string(position.lsn()) + ")";
 }
 
-Json record_json(const LogRecord& record, service::PaymentDescriber& names) {
-  Json object = {{"position", std::to_string(record.position.value)},
-                 {"time", format_time(record.time_ms)},
-                 {"kind", record_kind_name(record.kind)}};
-  if (record.payment.record_held) object["payment"] = payment_json(names.describe(record.payment));
-  for (const PaymentInfo& payment : record.linked)
-    object["payments"].push_back(payment_json(names.describe(payment)));
-  if (!api::payments_of(record).empty()) object["guard_tokens"] = guards_json(record);
+JsonText record_json(const LogRecord& record, service::PaymentDescriber& names) {
+  const auto describe = [&](const PaymentInfo& payment) {
+    return payment_json<JsonText>(names.describe(payment));
+  };
+  const auto token_of = [](const Lease& guard) { return std::to_string(guard.token.value); };
+  JsonText object;
+  object["position"] = std::to_string(record.position.value);
+  object["time"] = format_time(record.time_ms);
+  object["kind"] = record_kind_name(record.kind);
+  if (record.payment.record_held) object["payment"] = describe(record.payment);
+  if (!record.linked.empty()) object["payments"] = record.linked | std::views::transform(describe);
+  if (!api::payments_of(record).empty())
+    object["guard_tokens"] = record.guards | std::views::transform(token_of);
   if (record.account != Account{}) object["account"] = names.find_party(record.account).id;
   if (!record.name.empty()) object["lease"] = record.name;
   if (!record.value.empty()) object["value"] = record.value;

@@ -11,7 +11,7 @@ namespace casbook::cli {
 // Returns the position with its term and LSN.
 std::string position_text(Position position);
 
-Json record_json(const LogRecord& record, service::PaymentDescriber& names);
+JsonText record_json(const LogRecord& record, service::PaymentDescriber& names);
 // Returns one line for people, with its line break.
 std::string record_text(const LogRecord& record, service::PaymentDescriber& names);
 

@@ -204,13 +204,14 @@ Result<void> Feed::write_holds() {
 }
 
 Result<void> Feed::write_rows() {
-  const Rows rows = rows_.take();
+  const Rows& rows = rows_.complete();
   shown_ = std::max(shown_, rows.shown);
   Result<void> done = await_level(rows.shown);
   if (done && !std::exchange(is_in_batch_, true)) done = target_.begin(sent_);
   for (size_t kind = 0; done && kind < rows.by_kind.size(); ++kind)
-    if (!rows.by_kind[kind].empty())
+    if (!rows.by_kind[kind].lines.empty())
       done = target_.write(static_cast<RowKind>(kind), rows.by_kind[kind]);
+  rows_.clear();
   return done;
 }
 

@@ -26,12 +26,8 @@ class JsonLines final : public Target {
 
   Result<void> begin(Position) override { return {}; }
 
-  Result<void> write(RowKind kind, const Json& rows) override {
-    for (const Json& row : rows) {
-      Json line{{"type", kRowKindNames[static_cast<size_t>(kind)]}};
-      line.update(row);
-      batch_ += cli::json_line(line);
-    }
+  Result<void> write(RowKind, const RowList& rows) override {
+    batch_ += rows.lines;
     return {};
   }
 

@@ -165,8 +165,8 @@ class Postgres final : public Target {
 
   Result<Cursor> open(const std::string& book_id) override;
   Result<void> begin(Position after) override;
-  Result<void> write(RowKind kind, const Json& rows) override {
-    return run(kRowStatements[static_cast<size_t>(kind)], {rows.dump()});
+  Result<void> write(RowKind kind, const RowList& rows) override {
+    return run(kRowStatements[static_cast<size_t>(kind)], {rows.as_array()});
   }
   Result<void> commit(const Cursor& cursor) override;
   Result<std::optional<Activity>> read_activity() override;

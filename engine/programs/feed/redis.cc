@@ -55,11 +55,11 @@ class Redis final : public Target {
     after_ = after;
     return {};
   }
-  Result<void> write(RowKind, const Json& rows) override {
+  Result<void> write(RowKind, const RowList& rows) override {
     Words keys;
-    for (const Json& row : rows)
-      keys.push_back(prefix_ + ":balance:" + row["account"].get<std::string>());
-    return run_in_batch(kWriteScript, keys, {rows.dump()});
+    for (const std::string& account : rows.accounts)
+      keys.push_back(prefix_ + ":balance:" + account);
+    return run_in_batch(kWriteScript, keys, {rows.as_array()});
   }
   Result<void> commit(const Cursor& cursor) override {
     return run_in_batch(kCommitScript, {},

@@ -1,6 +1,7 @@
 #include "feed/rows.h"
 
-#include <cinttypes>
+#include <algorithm>
+#include <format>
 #include <utility>
 
 #include "book/accounts/payment_record.h"
@@ -13,52 +14,62 @@ namespace casbook::feed {
 
 namespace {
 
-Json cell_of(const ExternalId& id) {
-  return id.kind() == ExternalId::Kind::none ? Json() : Json(as_utf8(id.text()));
+using cli::JsonText;
+using Cell = std::optional<std::string>;  // or null
+
+constexpr size_t kPartyCountMax = 100'000;  // that are kept between batches, in about 15 MB
+
+Cell cell_of(const ExternalId& id) {
+  return id.kind() == ExternalId::Kind::none ? Cell() : as_utf8(id.text());
 }
 // A long ID has one spelling, by which users search. Its digest is only the book's own key.
-Json canonical_cell_of(const PaymentId& id) {
+Cell canonical_cell_of(const PaymentId& id) {
   return cell_of(id.value.has_digest() ? id.value : id.value.canonical());
 }
-Json cell_of(Position position) { return std::to_string(position.value); }
-Json cell_of(std::optional<Amount> amount, const AccountInfo& account) {
-  return amount ? Json(format_amount(*amount, account.scale)) : Json();
+std::string cell_of(Position position) { return std::to_string(position.value); }
+Cell cell_of(std::optional<Amount> amount, uint32_t scale) {
+  return amount ? format_amount(*amount, scale) : Cell();
 }
-Json cell_of(const std::array<uint64_t, 2>& user_data) {
+Cell cell_of(const std::array<uint64_t, 2>& user_data) {
   if (user_data[0] == 0 && user_data[1] == 0) return {};
-  char digits[33];
-  std::snprintf(digits, sizeof digits, "%016" PRIx64 "%016" PRIx64, user_data[1], user_data[0]);
-  return digits;
+  return std::format("{:016x}{:016x}", user_data[1], user_data[0]);
+}
+Cell cell_of_text(std::string_view text) { return text.empty() ? Cell() : as_utf8(text); }
+
+void describe_account(const AccountInfo& account, JsonText& row) {
+  row["id"] = cell_of(account.id.value);
+  row["ledger"] = account.ledger;
+  row["scale"] = account.scale;
+  row["min_available"] = cell_of(account.limits.min_available, account.scale);
+  row["max_available"] = cell_of(account.limits.max_available, account.scale);
+  row["code"] = account.code;
+  row["user_data"] = cell_of(account.user_data);
+  row["frozen"] = frozen_name(account.frozen);
+  row["closed"] = account.closed;
+  row["opened_at"] = format_time(account.opened_ms);
+  row["position"] = cell_of(account.position);
 }
 
-Json account_row(const AccountInfo& account) {
-  return {{"id", cell_of(account.id.value)},
-          {"ledger", account.ledger},
-          {"scale", account.scale},
-          {"min_available", cell_of(account.limits.min_available, account)},
-          {"max_available", cell_of(account.limits.max_available, account)},
-          {"code", account.code},
-          {"user_data", cell_of(account.user_data)},
-          {"frozen", frozen_name(account.frozen)},
-          {"closed", account.closed},
-          {"opened_at", format_time(account.opened_ms)},
-          {"position", cell_of(account.position)}};
-}
-
-Json cell_of_user(std::string_view user) { return user.empty() ? Json() : Json(as_utf8(user)); }
-
-Json hold_state_row(const HoldInfo& hold, const AccountInfo& account) {
-  const bool is_open = hold.state == HoldState::open;
-  return {{"canonical_id", canonical_cell_of(hold.id)},
-          {"account", cell_of(account.id.value)},
-          {"state", hold_state_name(hold.state)},
-          {"amount", cell_of(hold.amount, account)},
-          {"captured", cell_of(hold.captured, account)},
-          {"ended_position", is_open ? Json() : cell_of(hold.ended)},
-          {"ended_at", is_open ? Json() : Json(format_time(hold.ended_ms))}};
+std::vector<uint32_t> take_in_order(std::vector<uint32_t>& accounts) {
+  std::ranges::sort(accounts);
+  accounts.erase(std::ranges::unique(accounts).begin(), accounts.end());
+  return std::exchange(accounts, {});
 }
 
 }  // namespace
+
+void RowMaker::add(RowKind kind, const auto& describe_row) {
+  JsonText row;
+  row["type"] = kRowKindNames[std::to_underlying(kind)];
+  describe_row(row);
+  rows_.by_kind[std::to_underlying(kind)].lines.append(row.text()) += '\n';
+}
+
+const RowMaker::Party& RowMaker::find_party(uint32_t account) {
+  if (const auto known = parties_.find(account); known != parties_.end()) return known->second;
+  const AccountInfo info = describe(account);
+  return parties_[account] = {as_utf8(info.id.value.text()), info.ledger, info.scale};
+}
 
 void RowMaker::add_record(const log::Record& record) {
   show(record.position);
@@ -79,41 +90,59 @@ void RowMaker::add_change(uint32_t account, const log::Change& change, const log
   Funds& funds = funds_[account];
   if (record.position < funds.position) return;  // already covered by a snapshot
   if (change.word() > book::kHeld) {
-    changed_.insert(account);
+    changed_.push_back(account);
     if (record.kind != log::Kind::open_account) return;
     funds = {{0, 0}};
   } else {
     funds.words[change.word()] = static_cast<Amount>(change.new_value);
   }
   funds.position = record.position;
-  moved_.insert(account);
+  moved_.push_back(account);
 }
 
 void RowMaker::add_payment(const PaymentInfo& payment, uint32_t item) {
-  Json postings = Json::array();
-  for (const Posting& posting : book::postings_of(payment)) {
-    const AccountInfo account = describe(posting.account.index);
-    const size_t line = postings.size();
-    postings += Json{{"line", line},
-                     {"account", as_utf8(book::name_party(payment, line, account.id.value.text()))},
-                     {"ledger", account.ledger},
-                     {"amount", cell_of(book::signed_amount(posting), account)}};
-    if (book::is_booked_elsewhere(payment, line)) postings.back()["remote"] = true;
+  JsonText postings = JsonText::array();
+  for (size_t line = 0; const Posting& posting : book::postings_of(payment)) {
+    const Party& party = find_party(posting.account.index);
+    const bool is_remote = book::is_booked_elsewhere(payment, line);
+    JsonText row;
+    row["line"] = line;
+    if (is_remote) row["account"] = as_utf8(book::name_party(payment, line, {}));
+    if (!is_remote) row["account"] = party.id;
+    row["ledger"] = party.ledger;
+    row["amount"] = format_amount(book::signed_amount(posting), party.scale);
+    if (is_remote) row["remote"] = true;
+    postings.push_back(row);
+    ++line;
   }
-  add(RowKind::payment,
-      {{"position", cell_of(payment.position)},
-       {"item", item},
-       {"id", cell_of(payment.id.value)},
-       {"canonical_id", canonical_cell_of(payment.id)},
-       {"kind", payment_kind_name(payment.kind)},
-       {"related", canonical_cell_of(payment.related)},
-       {"booked_at", format_time(payment.time_ms)},
-       {"code", payment.code},
-       {"user_data", cell_of(payment.user_data)},
-       {"reference", payment.reference().empty() ? Json() : Json(as_utf8(payment.reference()))},
-       {"made_by", cell_of_user(payment.user())},
-       {"counterparty", cell_of(payment.counterparty.account.value)},
-       {"postings", std::move(postings)}});
+  add(RowKind::payment, [&](JsonText& row) {
+    row["position"] = cell_of(payment.position);
+    row["item"] = item;
+    row["id"] = cell_of(payment.id.value);
+    row["canonical_id"] = canonical_cell_of(payment.id);
+    row["kind"] = payment_kind_name(payment.kind);
+    row["related"] = canonical_cell_of(payment.related);
+    row["booked_at"] = format_time(payment.time_ms);
+    row["code"] = payment.code;
+    row["user_data"] = cell_of(payment.user_data);
+    row["reference"] = cell_of_text(payment.reference());
+    row["made_by"] = cell_of_text(payment.user());
+    row["counterparty"] = cell_of(payment.counterparty.account.value);
+    row["postings"] = postings;
+  });
+}
+
+// The row of a placed hold has the amount earlier, among the fields that precede these.
+void RowMaker::add_hold_state(const HoldInfo& hold, bool has_amount, JsonText& row) {
+  const Party& party = find_party(hold.account.index);
+  const bool is_open = hold.state == HoldState::open;
+  row["canonical_id"] = canonical_cell_of(hold.id);
+  row["account"] = party.id;
+  row["state"] = hold_state_name(hold.state);
+  if (!has_amount) row["amount"] = format_amount(hold.amount, party.scale);
+  row["captured"] = format_amount(hold.captured, party.scale);
+  row["ended_position"] = is_open ? Cell() : cell_of(hold.ended);
+  row["ended_at"] = is_open ? Cell() : format_time(hold.ended_ms);
 }
 
 void RowMaker::add_hold_step(const PaymentInfo& step) {
@@ -130,62 +159,77 @@ void RowMaker::add_hold_step(const PaymentInfo& step) {
   }
   hold.ended = step.position;
   hold.ended_ms = step.time_ms;
-  Json row = hold_state_row(hold, describe(hold.account.index));
-  if (hold.state != HoldState::open) {
-    row["ended_by"] = cell_of_user(step.user());
-    return add(RowKind::hold_end, std::move(row));
-  }
-  row["changed_position"] = cell_of(step.position);
-  add(RowKind::hold_change, std::move(row));
+  const bool is_open = hold.state == HoldState::open;
+  add(is_open ? RowKind::hold_change : RowKind::hold_end, [&](JsonText& row) {
+    add_hold_state(hold, false, row);
+    if (is_open) row["changed_position"] = cell_of(step.position);
+    if (!is_open) row["ended_by"] = cell_of_text(step.user());
+  });
 }
 
 void RowMaker::add_gap(uint64_t first_lsn, uint64_t last_lsn, Position snapshot) {
-  add(RowKind::gap,
-      {{"first_lsn", first_lsn}, {"last_lsn", last_lsn}, {"snapshot_position", cell_of(snapshot)}});
+  add(RowKind::gap, [&](JsonText& row) {
+    row["first_lsn"] = first_lsn;
+    row["last_lsn"] = last_lsn;
+    row["snapshot_position"] = cell_of(snapshot);
+  });
 }
 
 void RowMaker::add_account(const AccountBalance& balance, Position snapshot) {
   show(snapshot);
   funds_[balance.account.index] = {{balance.available, balance.held}, snapshot};
-  moved_.insert(balance.account.index);
-  changed_.insert(balance.account.index);
+  moved_.push_back(balance.account.index);
+  changed_.push_back(balance.account.index);
 }
 
 void RowMaker::add_hold(const HoldInfo& hold, std::string_view user) {
   show(std::max(hold.placed, hold.ended));
-  const AccountInfo account = describe(hold.account.index);
-  Json row{{"position", cell_of(hold.placed)},         {"id", cell_of(hold.id.value)},
-           {"amount", cell_of(hold.amount, account)},  {"code", hold.code},
-           {"placed_at", format_time(hold.placed_ms)}, {"made_by", cell_of_user(user)}};
-  row.update(hold_state_row(hold, account));
-  add(RowKind::hold, std::move(row));
+  add(RowKind::hold, [&](JsonText& row) {
+    row["position"] = cell_of(hold.placed);
+    row["id"] = cell_of(hold.id.value);
+    row["amount"] = format_amount(hold.amount, find_party(hold.account.index).scale);
+    row["code"] = hold.code;
+    row["placed_at"] = format_time(hold.placed_ms);
+    row["made_by"] = cell_of_text(user);
+    add_hold_state(hold, true, row);
+  });
 }
 
-Json RowMaker::balance_row(uint32_t account) {
+void RowMaker::add_balance(uint32_t account) {
   Funds& funds = funds_[account];
   for (const uint32_t word : {book::kAvailable, book::kHeld}) {
     if (funds.words[word]) continue;
     const auto today = commit::peek_word(core_.store, core_.tables.account(account), word);
     if (today.version <= funds.position.value) funds.words[word] = static_cast<Amount>(today.value);
   }
-  const AccountInfo info = describe(account);
-  return {{"account", cell_of(info.id.value)},
-          {"ledger", info.ledger},
-          {"available", cell_of(funds.words[book::kAvailable], info)},
-          {"held", cell_of(funds.words[book::kHeld], info)},
-          {"position", cell_of(funds.position)}};
+  const Party& party = find_party(account);
+  if (only_balances_)
+    rows_.by_kind[std::to_underlying(RowKind::balance)].accounts.push_back(party.id);
+  add(RowKind::balance, [&](JsonText& row) {
+    row["account"] = party.id;
+    row["ledger"] = party.ledger;
+    row["available"] = cell_of(funds.words[book::kAvailable], party.scale);
+    row["held"] = cell_of(funds.words[book::kHeld], party.scale);
+    row["position"] = cell_of(funds.position);
+  });
 }
 
-Rows RowMaker::take() {
+const Rows& RowMaker::complete() {
   if (only_balances_) changed_.clear();
-  for (const uint32_t account : std::exchange(changed_, {})) {
+  for (const uint32_t account : take_in_order(changed_)) {
     const AccountInfo info = describe(account);
     show(info.position);
-    add(RowKind::account, account_row(info));
+    add(RowKind::account, [&](JsonText& row) { describe_account(info, row); });
   }
-  for (const uint32_t account : std::exchange(moved_, {}))
-    add(RowKind::balance, balance_row(account));
-  return std::exchange(rows_, {});
+  for (const uint32_t account : take_in_order(moved_)) add_balance(account);
+  return rows_;
+}
+
+// The buffers keep their memory for the next batch.
+void RowMaker::clear() {
+  for (RowList& list : rows_.by_kind) list.lines.clear(), list.accounts.clear();
+  rows_.shown = {};
+  if (parties_.size() > kPartyCountMax) parties_.clear();
 }
 
 }  // namespace casbook::feed

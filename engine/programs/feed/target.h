@@ -4,10 +4,11 @@
 // other error except kOvertaken ends it.
 #pragma once
 
+#include <array>
 #include <memory>
 #include <optional>
-
-#include <nlohmann/json.hpp>
+#include <string>
+#include <vector>
 
 #include <casbook/types.h>
 
@@ -16,12 +17,24 @@
 
 namespace casbook::feed {
 
-using Json = nlohmann::ordered_json;
-
 // postgres.cc has their fields. A batch writes them in this order.
 enum class RowKind { gap, account, payment, hold, hold_change, hold_end, balance };
 constexpr std::array kRowKindNames{"gap",         "account",  "payment", "hold",
                                    "hold_change", "hold_end", "balance"};
+
+// Rows of one kind.
+struct RowList {
+  std::string lines;                  // a JSON object on each
+  std::vector<std::string> accounts;  // of each balance, if the target is a cache
+
+  // Precondition: there is a row.
+  std::string as_array() const {
+    std::string array = '[' + lines;
+    for (size_t end = 0; (end = array.find('\n', end)) != array.npos;) array[end] = ',';
+    array.back() = ']';
+    return array;
+  }
+};
 
 // The last record that a target has.
 struct Cursor {
@@ -50,7 +63,7 @@ class Target {
   virtual Result<Cursor> open(const std::string& book_id) = 0;
   // Fails with kOvertaken if the target is no longer at the position `after`.
   virtual Result<void> begin(Position after) = 0;
-  virtual Result<void> write(RowKind kind, const Json& rows) = 0;
+  virtual Result<void> write(RowKind kind, const RowList& rows) = 0;
   virtual Result<void> commit(const Cursor& cursor) = 0;
   // Takes no lock. Returns nothing if feeds do not take turns on this target, or if it must be
   // opened again. Gives up a batch that was begun.

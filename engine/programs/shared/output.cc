@@ -73,11 +73,6 @@ size_t width_of(std::string_view text) {
   }));
 }
 
-std::string padded(const std::string& text, size_t width, Align align) {
-  const std::string blanks(width - std::min(width, width_of(text)), ' ');
-  return align == Align::right ? blanks + text : text + blanks;
-}
-
 // A list of objects takes a line for each.
 std::vector<std::string> lines_of(const Json& value) {
   if (!value.is_array() || value.empty() || !value.front().is_object()) return {plain_text(value)};
@@ -112,14 +107,11 @@ void print_error(std::string_view text) {
   std::fprintf(stderr, "casbook: %s\n", base::visible(restore_letters(text)).c_str());
 }
 
-std::string json_line(const Json& object) {
-  return base::visible(object.dump(-1, ' ', false, Json::error_handler_t::replace)) + "\n";
-}
-
 std::string plain_text(const Json& value) {
   if (value.is_string()) return base::visible(value.get_ref<const std::string&>(), {}, true);
   if (value.is_boolean()) return value.get<bool>() ? "yes" : "no";
   if (value.is_null()) return "-";
+  if (value.is_number_unsigned()) return std::to_string(value.get<uint64_t>());
   if (!value.is_structured()) return value.dump();
   std::string text;
   for (const auto& [key, item] : value.items()) {
@@ -140,73 +132,71 @@ void print_object(const Json& object, bool as_json) {
   for (const auto& [key, value] : object.items()) {
     std::string label = spelled(key);
     for (const std::string& line : lines_of(value)) {
-      print(padded(label, width + 2, Align::left) + line + "\n");
+      print(label.append(width + 2 - width_of(label), ' ') + line + "\n");
       label.clear();
     }
   }
 }
 
-Table::Table(std::vector<Column> columns, bool as_json, bool as_csv)
-    : columns_(std::move(columns)), as_json_(as_json), as_csv_(as_csv) {
-  Json heading;
-  for (const Column& column : columns_) heading[column.key] = column.key;
-  if (as_csv_) print_csv_row(heading);
+Table::Table(const std::vector<Column>& columns, bool as_json, bool as_csv)
+    : as_json_(as_json && !as_csv), as_csv_(as_csv) {
+  for (const Column& column : columns) slots_.push_back({column.key, column, as_csv ? column.key : ""});
+  if (as_csv_) end_row();
 }
 
-bool Table::print_csv_row(const Json& object) const {
-  std::string row;
-  for (const Column& column : columns_) {
-    if (const auto value = object.find(column.key); value != object.end() && !value->empty()) {
-      const std::string text = value->is_string() ? value->get<std::string>() : plain_text(*value);
-      row += column.align == Align::right ? text : csv_cell(text);
+void Table::put_text(Slot& slot, std::string_view text) const {
+  if (!as_csv_)
+    slot.cell = base::visible(text, {}, true);
+  else if (!text.empty())
+    slot.cell = slot.column.align == Align::right ? std::string(text) : csv_cell(text);
+}
+
+void Table::put_value(Slot& slot, const Json& value) const {
+  if (value.is_string()) return put_text(slot, value.get_ref<const std::string&>());
+  if (!as_csv_ || !value.empty()) put_text(slot, plain_text(value));
+}
+
+bool Table::end_row() {
+  for (Slot& slot : slots_) {
+    if (!as_csv_ && !slot.cell.empty()) {
+      slot.width = std::max(slot.width, width_of(slot.cell));
+      slot.is_shown = slot.is_shown || slot.cell != slot.column.usual;
     }
-    row += &column == &columns_.back() ? '\n' : ',';
+    cells_.append(slot.cell) += as_csv_ ? ',' : '\0';
+    slot.cell.clear();
   }
-  return print(row);
-}
-
-void Table::drop_usual_columns() {
-  for (auto i = std::ssize(columns_); i-- > 0;) {
-    const char* const usual = columns_[i].usual;
-    const auto is_usual = [&](const auto& row) { return row[i].empty() || row[i] == usual; };
-    if (!usual || !std::ranges::all_of(rows_, is_usual)) continue;
-    columns_.erase(columns_.begin() + i);
-    for (auto& row : rows_) row.erase(row.begin() + i);
-  }
+  if (!as_csv_) return true;
+  cells_.back() = '\n';
+  const bool is_open = print(cells_);
+  cells_.clear();
+  return is_open;
 }
 
 bool Table::add(const Json& object) {
-  if (as_csv_) return print_csv_row(object);
   if (as_json_) return print(json_line(object));
-  std::vector<std::string> row;
-  for (const Column& column : columns_) {
-    const auto found = object.find(column.key);
-    row.push_back(found == object.end() ? "" : plain_text(*found));
-  }
-  rows_.push_back(std::move(row));
-  return true;
+  for (const auto& [key, value] : object.items()) set(key, value);
+  return end_row();
 }
 
 void Table::finish() {
-  if (rows_.empty()) return;
-  drop_usual_columns();
-  std::vector<std::string> heading;
-  std::vector<size_t> widths;
-  for (const Column& column : columns_) {
-    heading.push_back(spelled(column.key));
-    widths.push_back(heading.back().size());
-  }
-  for (const auto& row : rows_)
-    for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], width_of(row[i]));
-  rows_.insert(rows_.begin(), std::move(heading));
-  for (const auto& row : rows_) {
-    std::string line;
-    for (size_t i = 0; i < row.size(); ++i)
-      line += (i == 0 ? "" : "  ") + padded(row[i], widths[i], columns_[i].align);
+  if (cells_.empty()) return;
+  std::string heading;
+  for (const Slot& slot : slots_) heading += spelled(slot.key) + '\0';
+  cells_.insert(0, heading);
+  std::string line;
+  for (const char* next = cells_.c_str(); next != std::to_address(cells_.end()); line.clear()) {
+    for (const Slot& slot : slots_) {
+      const std::string_view cell = next;
+      next += cell.size() + 1;
+      if (!slot.is_shown) continue;
+      const size_t blanks = slot.width - width_of(cell);
+      const size_t leading = slot.column.align == Align::right ? blanks : 0;
+      line.append(leading, ' ').append(cell).append(blanks - leading + 2, ' ');
+    }
     line.erase(line.find_last_not_of(' ') + 1);
-    print(line + "\n");
+    print(line += '\n');
   }
-  rows_.clear();
+  cells_.clear();
 }
 
 }  // namespace casbook::cli

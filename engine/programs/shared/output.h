@@ -10,14 +10,11 @@
 #include <string_view>
 #include <vector>
 
-#include <nlohmann/json.hpp>
-
+#include "shared/json_text.h"
 #include "support/amount_text.h"
 #include "support/notices.h"
 
 namespace casbook::cli {
-
-using Json = nlohmann::ordered_json;
 
 // To stdout. False: nobody reads any more, or it cannot be written (see finish_output()).
 bool print(std::string_view text);
@@ -32,8 +29,8 @@ void print_progress(std::string_view text);
 // The same, unless anything else was printed since the last call. Another thread may call this.
 void print_idle_progress(std::string_view text);
 
-// Ids may hold bytes that are no UTF-8: they are shown as U+FFFD.
-std::string json_line(const Json& object);
+inline std::string json_line(const Json& object) { return dump_json(object) + "\n"; }
+inline std::string json_line(const JsonText& object) { return object.text() + "\n"; }
 // A value for people: strings bare, true as yes, null as "-", lists with commas.
 std::string plain_text(const Json& value);
 
@@ -52,17 +49,45 @@ struct Column {
 // printed by finish(), when all widths are known.
 class Table {
  public:
-  Table(std::vector<Column> columns, bool as_json, bool as_csv = false);
-  // False: nobody reads any more.
+  Table(const std::vector<Column>& columns, bool as_json, bool as_csv = false);
+  // These return false if the output is closed.
   bool add(const Json& object);
+  // Builds no tree. `describe` assigns the fields to its argument, each of them once.
+  bool add_row(const auto& describe) {
+    if (!as_json_) return describe(*this), end_row();
+    JsonText object;
+    describe(object);
+    return print(json_line(object));
+  }
   void finish();
 
- private:
-  bool print_csv_row(const Json& object) const;
-  void drop_usual_columns();
+  // These fill the current row of a CSV file or a table. They ignore a key that has no column.
+  Field<Table> operator[](std::string_view key) { return {*this, key}; }
+  template <class Value>
+  void set(std::string_view key, const Value& value) {
+    const auto slot = std::ranges::find(slots_, key, &Slot::key);
+    if (slot == slots_.end()) return;
+    if constexpr (!std::same_as<Value, Json> && std::convertible_to<Value, std::string_view>)
+      put_text(*slot, value);
+    else
+      put_value(*slot, value);
+  }
 
-  std::vector<Column> columns_;
-  std::vector<std::vector<std::string>> rows_;
+ private:
+  struct Slot {
+    std::string_view key;
+    Column column;
+    std::string cell;  // of the current row
+    size_t width = key.size();
+    bool is_shown = !column.usual;
+  };
+
+  void put_text(Slot& slot, std::string_view text) const;
+  void put_value(Slot& slot, const Json& value) const;
+  bool end_row();
+
+  std::vector<Slot> slots_;
+  std::string cells_;  // that are not printed yet. In a table, a zero byte ends each.
   bool as_json_, as_csv_;
 };
 

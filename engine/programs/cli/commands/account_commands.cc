@@ -143,7 +143,8 @@ Json limit_json(std::optional<Amount> limit, uint32_t scale) {
 }
 
 Json describe(const client::AccountView& info) {
-  Json object = balance_json(info);
+  Json object;
+  add_balance(info, object);
   object["min_available"] = limit_json(info.limits.min_available, info.scale);
   object["max_available"] = limit_json(info.limits.max_available, info.scale);
   object["code"] = info.code;

@@ -40,14 +40,10 @@ struct AccountListArguments {
   bool as_sums = false, as_csv = false;
 };
 
-void add_state(const client::AccountView& info, Json& object) {
-  object["code"] = info.code;
-  object["closed"] = info.closed;
-  object["frozen"] = frozen_json(info.frozen);
-  object["state"] = info.closed                   ? "closed"
-                    : info.frozen == Frozen::no   ? "open"
-                    : info.frozen == Frozen::both ? "frozen"
-                                                  : "frozen:" + plain_text(object["frozen"]);
+std::string name_state(const client::AccountView& info) {
+  if (info.closed) return "closed";
+  if (info.frozen == Frozen::no) return "open";
+  return info.frozen == Frozen::both ? "frozen" : std::string("frozen:") + frozen_name(info.frozen);
 }
 
 std::vector<Column> account_columns(const AccountListArguments& arguments) {
@@ -63,16 +59,22 @@ std::vector<Column> account_columns(const AccountListArguments& arguments) {
   return columns;
 }
 
-Json listed_account_json(const service::AccountDetails& account, bool is_now, bool as_json) {
+void describe_account(const service::AccountDetails& account, bool is_now, bool as_json,
+                      auto& object) {
   const client::AccountView& info = account.view;
-  Json object = balance_json(info);
+  add_balance(info, object);
   const bool is_marked = info.closed || info.frozen != Frozen::no || info.code != 0;
-  if (is_now && (is_marked || !as_json)) add_state(info, object);
+  const bool has_state = is_now && (is_marked || !as_json);
+  if (has_state) {
+    object["code"] = info.code;
+    object["closed"] = info.closed;
+    object["frozen"] = frozen_json(info.frozen);
+  }
+  if (has_state || (is_now && account.has_moved))
+    object["state"] = account.has_moved ? "moved" : name_state(info);
   if (!as_json) object["min_available"] = format_limit(info.limits.min_available, info.scale);
   if (!as_json && info.limits.max_available)
     object["max_available"] = format_amount(*info.limits.max_available, info.scale);
-  if (is_now && account.has_moved) object["state"] = "moved";
-  return object;
 }
 
 void warn_if_not_ended(int64_t end_ms, const std::string& fact) {
@@ -104,7 +106,8 @@ ExitCode list_accounts(const AccountListArguments& arguments, const Common& comm
   std::optional<Table> table;
   const auto add = [&](const service::AccountDetails& account) {
     if (!arguments.as_sums)
-      return table->add(listed_account_json(account, arguments.at.is_now(), common.json));
+      return table->add_row(
+          [&](auto& row) { describe_account(account, arguments.at.is_now(), common.json, row); });
     const client::AccountView& view = account.view;
     Totals& sum = ledgers[view.ledger];
     sum = {sum.available + view.available, sum.held + view.held, sum.accounts + 1, view.scale,

@@ -33,7 +33,8 @@ ExitCode show_balance(const BalanceArguments& arguments, const Common& common) {
   if (!book) return refuse(common, book.error());
   const auto read = (*book)->ask(service::ReadBalance{arguments.account, arguments.at});
   if (!read) return refuse(common, read.error());
-  Json object = balance_json(read->view);
+  Json object;
+  add_balance(read->view, object);
   if (const Book* const local = (*book)->local(); local && arguments.level.is_memory && arguments.at.is_now())
     if (const auto staleness = local->staleness()) object["stale_ms"] = staleness->count();
   print_object(object, common.json);
@@ -47,14 +48,6 @@ const std::vector<Column> kBalanceColumns = {{"account"},
                                              {"available", Align::right},
                                              {"held", Align::right},
                                              {"position", Align::right}};
-
-Json balance_json(const client::AccountView& account) {
-  return {{"account", account.id},
-          {"ledger", account.ledger},
-          {"available", format_amount(account.available, account.scale)},
-          {"held", format_amount(account.held, account.scale)},
-          {"position", std::to_string(account.position.value)}};
-}
 
 Json frozen_json(Frozen frozen) {
   return frozen == Frozen::no ? Json() : Json(frozen_name(frozen));

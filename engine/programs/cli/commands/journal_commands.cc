@@ -265,17 +265,18 @@ class NamedRecords {
 
  private:
   void print_record(const LogRecord& record, const daemon::FindAccount& find_account) {
-    Json object = cli::record_json(record, *names_);
+    JsonText object = cli::record_json(record, *names_);
     std::string text = record_text(record, *names_);
     if (const auto info = record.account == Account{} ? Code::account_missing : find_account(record.account)) {
       const auto limit = [&](auto amount) { return amount ? Json(format_amount(*amount, info->scale)) : Json(); };
-      object["account_now"] = {{"ledger", info->ledger},
+      const Json now = {{"ledger", info->ledger},
                                {"min_available", limit(info->limits.min_available)},
                                {"max_available", limit(info->limits.max_available)},
                                {"code", info->code},
                                {"frozen", frozen_json(info->frozen)},
                                {"closed", info->closed}};
-      text.insert(text.size() - 1, "  now " + plain_text(object["account_now"]));
+      object["account_now"] = now;
+      text.insert(text.size() - 1, "  now " + plain_text(now));
     }
     print(as_json_ ? json_line(object) : text);
   }

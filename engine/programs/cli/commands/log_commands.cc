@@ -172,20 +172,20 @@ struct HistoryArguments {
   bool as_csv = false;
 };
 
-Json history_json(const service::AccountLine& line, const client::AccountView& account) {
+void describe_history(const service::AccountLine& line, const client::AccountView& account, auto& object) {
   const client::PaymentView& payment = line.payment.view;
-  Json object = {{"account", account.id},
-                 {"ledger", account.ledger},
-                 {"position", std::to_string(payment.position.value)},
-                 {"time", format_time(payment.time_ms)},
-                 {"payment", payment.id},
-                 {"change", format_amount(line.change, account.scale)},
-                 {"available", format_amount(line.available, account.scale)},
-                 {"code", payment.code},
-                 {"with", others_json(line.payment, account)}};
+  object["account"] = account.id;
+  object["ledger"] = account.ledger;
+  object["position"] = std::to_string(payment.position.value);
+  object["time"] = format_time(payment.time_ms);
+  object["payment"] = payment.id;
+  object["change"] = format_amount(line.change, account.scale);
+  object["available"] = format_amount(line.available, account.scale);
+  object["code"] = payment.code;
+  object["with"] = list_others(line.payment, account);
   if (line.held_change != 0) object["held_change"] = format_amount(line.held_change, account.scale);
+  if (payment.kind != PaymentKind::payment) object["kind"] = payment_kind_name(payment.kind);
   add_particulars(line.payment, object);
-  return object;
 }
 
 ExitCode print_history(const HistoryArguments& arguments, const Common& common) {
@@ -217,7 +217,7 @@ ExitCode print_history(const HistoryArguments& arguments, const Common& common) 
   std::optional<PaymentExport> csv;
   if (arguments.as_csv) csv.emplace(PaymentExport::Rows::chosen);
   for (const service::AccountLine& line : lines)
-    if (!(csv ? csv->add(line.payment) : table.add(history_json(line, account)))) break;
+    if (!(csv ? csv->add(line.payment) : table.add_row([&](auto& row) { describe_history(line, account, row); }))) break;
   table.finish();
   if (lines.empty() || lines.size() < limit) return ExitCode::done;
   print_error("there may be more payments. Continue with --from " +

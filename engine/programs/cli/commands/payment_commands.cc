@@ -137,10 +137,20 @@ ExitCode search_payments(const SearchArguments& arguments, const Common& common)
               common.json);
   const auto put = [&](const service::PaymentDetails& payment) {
     if (csv) return csv->add(payment);
-    Json object = payment_json(payment);
-    object["kind"] = payment_kind_name(payment.view.kind);
-    if (!common.json) object["postings"] = postings_text(payment.view);
-    return table.add(object);
+    const client::PaymentView& view = payment.view;
+    if (common.json) {
+      JsonText object = payment_json<JsonText>(payment);
+      if (view.kind == PaymentKind::payment) object["kind"] = payment_kind_name(view.kind);
+      return print(json_line(object));
+    }
+    return table.add_row([&](auto& row) {
+      row["position"] = std::to_string(view.position.value);
+      row["time"] = format_time(view.time_ms);
+      row["id"] = view.id;
+      row["kind"] = payment_kind_name(view.kind);
+      row["postings"] = postings_text(view);
+      add_particulars(payment, row);
+    });
   };
   const auto read = (*book)->read_pages(request, [&](const auto& page) {
     if (!std::exchange(has_begun, true) && arguments.as_csv)

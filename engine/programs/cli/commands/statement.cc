@@ -52,7 +52,9 @@ class StatementPrinter {
         table_(statement_columns(as_csv), as_json, as_csv),
         now_{{}, opening.available, opening.held} {}
 
-  void open(std::optional<int64_t> time_ms) { table_.add(describe("opening", time_ms)); }
+  void open(std::optional<int64_t> time_ms) {
+    table_.add_row([&](auto& line) { describe("opening", time_ms, line); });
+  }
 
   bool add(const service::AccountMovement& movement) {
     count_money_under_way(movement);
@@ -76,11 +78,12 @@ class StatementPrinter {
   }
 
   void close(std::optional<int64_t> time_ms) {
-    Json line = describe("closing", time_ms);
-    line["lines"] = lines_;
-    line["debits"] = format_sum(debits_, account_.scale);
-    line["credits"] = format_sum(credits_, account_.scale);
-    table_.add(line);
+    table_.add_row([&](auto& line) {
+      describe("closing", time_ms, line);
+      line["lines"] = lines_;
+      line["debits"] = format_sum(debits_, account_.scale);
+      line["credits"] = format_sum(credits_, account_.scale);
+    });
     table_.finish();
   }
 
@@ -94,14 +97,15 @@ class StatementPrinter {
     now_.held = static_cast<Amount>(held);
   }
 
-  Json describe(const char* kind, std::optional<int64_t> time_ms) const {
-    return {{"kind", kind},
-            {"account", account_.id},
-            {"ledger", account_.ledger},
-            {"time", time_ms ? Json(format_time(*time_ms)) : Json()},
-            {"balance", format_sum(Sum{now_.available} + now_.held, account_.scale)},
-            {"available", format_amount(now_.available, account_.scale)},
-            {"held", format_amount(now_.held, account_.scale)}};
+  void describe(const char* kind, std::optional<int64_t> time_ms, auto& line) const {
+    line["kind"] = kind;
+    line["account"] = account_.id;
+    line["ledger"] = account_.ledger;
+    if (time_ms) line["time"] = format_time(*time_ms);
+    if (!time_ms) line["time"] = Json();
+    line["balance"] = format_sum(Sum{now_.available} + now_.held, account_.scale);
+    line["available"] = format_amount(now_.available, account_.scale);
+    line["held"] = format_amount(now_.held, account_.scale);
   }
 
   bool add_line(const service::AccountMovement& record, const service::PaymentDetails* payment,
@@ -110,18 +114,19 @@ class StatementPrinter {
     const AccountBalance before = std::exchange(now_, after);
     ++lines_;
     (amount < 0 ? debits_ : credits_) += amount < 0 ? -amount : amount;
-    Json line = describe(payment ? "payment" : record_kind_name(record.kind), record.time_ms);
-    line["amount"] = format_sum(amount, account_.scale);
-    line["change"] = format_sum(Sum{after.available} - before.available, account_.scale);
-    line["held_change"] = format_amount(after.held - before.held, account_.scale);
-    line["position"] = std::to_string(record.position.value);
-    if (payment) {
+    return table_.add_row([&](auto& line) {
+      describe(payment ? payment_kind_name(payment->view.kind) : record_kind_name(record.kind),
+               record.time_ms, line);
+      line["amount"] = format_sum(amount, account_.scale);
+      line["change"] = format_sum(Sum{after.available} - before.available, account_.scale);
+      line["held_change"] = format_amount(after.held - before.held, account_.scale);
+      line["position"] = std::to_string(record.position.value);
+      if (!payment) return;
       line["payment"] = payment->view.id;
       line["code"] = payment->view.code;
-      line["with"] = others_json(*payment, account_);
+      line["with"] = list_others(*payment, account_);
       add_particulars(*payment, line);
-    }
-    return table_.add(line);
+    });
   }
 
   const client::AccountView account_;

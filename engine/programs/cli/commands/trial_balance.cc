@@ -74,14 +74,14 @@ class TrialBalance {
                 query_.as_json, query_.as_csv);
     std::map<std::string, Turnover> totals;
     for (const Turnover& line : lines_) {
-      if (!query_.only_totals && !table.add(describe("account", line))) return;
+      if (!query_.only_totals && !add_line("account", line, table)) return;
       Turnover& total =
           totals.try_emplace(line.ledger, Turnover{"", line.ledger, line.scale}).first->second;
       for (const auto sum :
            {&Turnover::opening, &Turnover::debits, &Turnover::credits, &Turnover::closing})
         total.*sum += line.*sum;
     }
-    for (const auto& [ledger, total] : totals) table.add(describe("total", total));
+    for (const auto& [ledger, total] : totals) add_line("total", total, table);
     table.finish();
   }
 
@@ -98,16 +98,17 @@ class TrialBalance {
     return book_.read_items(service::ListAccounts{query_.filter, {{}, before_ms}}, add);
   }
 
-  Json describe(const char* kind, const Turnover& line) const {
-    Json object{{"kind", kind}};
-    if (!line.account.empty()) object["account"] = line.account;
-    object["ledger"] = line.ledger;
-    object["opening"] = format_sum(line.opening, line.scale);
-    object["debits"] = format_sum(line.debits, line.scale);
-    object["credits"] = format_sum(line.credits, line.scale);
-    object["closing"] = format_sum(line.closing, line.scale);
-    object["position"] = std::to_string(closed_.value);
-    return object;
+  bool add_line(const char* kind, const Turnover& line, Table& table) const {
+    return table.add_row([&](auto& object) {
+      object["kind"] = kind;
+      if (!line.account.empty()) object["account"] = line.account;
+      object["ledger"] = line.ledger;
+      object["opening"] = format_sum(line.opening, line.scale);
+      object["debits"] = format_sum(line.debits, line.scale);
+      object["credits"] = format_sum(line.credits, line.scale);
+      object["closing"] = format_sum(line.closing, line.scale);
+      object["position"] = std::to_string(closed_.value);
+    });
   }
 
   client::CommandBook& book_;

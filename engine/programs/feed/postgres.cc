@@ -95,19 +95,20 @@ constexpr std::array kRowStatements{// The snapshot that follows has each hold t
     max_available = excluded.max_available, code = excluded.code, frozen = excluded.frozen,
     closed = excluded.closed, position = excluded.position
   WHERE kept.position < excluded.position)",
+                                    // As jsonb, the rows are parsed only once.
                                     R"(
   WITH heads AS (
     INSERT INTO @.payments (
       position, item, id, canonical_id, kind, related, booked_at, code, user_data, reference,
       made_by, counterparty)
-    SELECT * FROM json_to_recordset($1) AS sent (
+    SELECT * FROM jsonb_to_recordset($1) AS sent (
       position bigint, item int, id text, canonical_id text, kind text, related text,
       booked_at timestamptz, code bigint, user_data text, reference text, made_by text,
       counterparty text))
   INSERT INTO @.postings (position, item, line, account, ledger, amount, remote)
   SELECT position, item, line, account, ledger, amount, remote IS TRUE
-  FROM json_to_recordset($1) AS payment (position bigint, item int, postings json),
-    json_to_recordset(postings) AS posting (
+  FROM jsonb_to_recordset($1) AS payment (position bigint, item int, postings jsonb),
+    jsonb_to_recordset(postings) AS posting (
       line int, account text, ledger text, amount numeric, remote boolean))",
                                     R"(
   INSERT INTO @.holds AS kept (

@@ -85,6 +85,13 @@ foreach(driver IN ITEMS payer leases locks_of_two)
   target_link_libraries(bench_${driver} PRIVATE casbook_shared Threads::Threads)
 endforeach()
 
+# Everything that scripts/bench --jobs runs.
+add_custom_target(bench_jobs)
+add_dependencies(bench_jobs bench_payer casbook_cli casbook_feed casbook_gateway)
+if(TARGET casbook_python)
+  add_dependencies(bench_jobs casbook_python)
+endif()
+
 # --- the comparison with TigerBeetle ---------------------------------------------------------------
 
 add_library(bench_load_caller STATIC speed/load/caller.cc speed/load/tally.cc speed/load/window.cc
@@ -180,7 +187,7 @@ if(Python3_FOUND)
   add_script_test(bench.groups groups/measure.py $<TARGET_FILE:casbook_cli> --tiny --rounds 1 --hosts 1)
   add_script_test(bench.events events/measure.py $<TARGET_FILE:casbook_cli> --tiny)
   add_script_test(bench.files files/measure.py $<TARGET_FILE:casbook_cli> --rows 300 --age 1000 --rounds 1)
-  add_script_test(bench.reports reports/measure.py $<TARGET_FILE:casbook_cli> --payments 1000 --rounds 1)
+  add_script_test(bench.jobs jobs/measure.py --built ${PROJECT_BINARY_DIR} --sizes 1000 --turns 1)
   add_script_test(bench.backup backup/measure.py $<TARGET_FILE:casbook_cli> --payments 3000 --rounds 1)
   add_script_test(bench.upgrade upgrade/measure.py $<TARGET_FILE:casbook_cli> $<TARGET_FILE:casbook_cli> --payments 3000)
   add_script_test(bench.speed speed/test_measure.py ${PROJECT_BINARY_DIR})
@@ -188,8 +195,8 @@ if(Python3_FOUND)
   add_script_test(bench.client_leases client/measure.py ${PROJECT_BINARY_DIR} --tiny --rounds 1 --leases
     --baseline ${PROJECT_BINARY_DIR})
   add_script_test(bench.client_locks client/measure.py ${PROJECT_BINARY_DIR} --tiny --rounds 1 --locks)
-  set_tests_properties(bench.client bench.client_leases bench.client_locks bench.events bench.speed bench.upgrade
-    PROPERTIES TIMEOUT 300 RUN_SERIAL ON)
+  set_tests_properties(bench.client bench.client_leases bench.client_locks bench.events bench.jobs bench.speed
+    bench.upgrade PROPERTIES TIMEOUT 300 RUN_SERIAL ON)
   set_tests_properties(bench.gateway bench.groups PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 300)
   add_script_test(bench.in_turn in_turn.py self-test)
   add_script_test(bench_steady in_turn.py ${CMAKE_CURRENT_BINARY_DIR}/steady.json $<TARGET_FILE:bench_steady> --processes 1)

@@ -28,6 +28,7 @@ from harness.process import Process, run
 from harness.workspace import Workspace
 
 BOOK = f"payers{os.getpid()}"
+PYTHON_PAYER: list[object] = [sys.executable, "-B", HERE / "payer.py"]
 
 
 class Side(NamedTuple):
@@ -125,14 +126,13 @@ def compare_locks(options: argparse.Namespace) -> None:
 def compare_languages(options: argparse.Namespace) -> None:
     build = options.build
     native: list[object] = [build / "bench/bench_payer"]
-    python: list[object] = [sys.executable, "-B", HERE / "payer.py"]
     with Workspace(build) as classes:
         languages = {"C++": native}
         for jar in build.glob("java/share/java/casbook.jar"):
             run("javac", "-cp", jar, "-d", classes.folder, HERE / "Payer.java")
             languages["Java"] = ["java", "-cp", f"{jar}:{classes.folder}", "Payer"]
         if any(build.glob("engine/**/*.abi3.so")):
-            languages["Python"] = python
+            languages["Python"] = PYTHON_PAYER
         sides = [Side("C session", native, "session", build), Side("C client", native, "c", build)]
         sides += [Side(name, command, "memory", build) for name, command in languages.items()]
         compare("CPU of a payment at memory, in ns", sides, [1000 if options.tiny else 1_000_000], options)
@@ -162,4 +162,5 @@ def main() -> None:
         compare_languages(options)
 
 
-main()
+if __name__ == "__main__":
+    main()

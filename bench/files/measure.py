@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """Times `casbook apply` from start to exit, for each of the programs in turn, in a book from `casbook init`.
 Each large file is applied twice.
-It times `account import` of as many accounts as the largest table has rows.
 Then it measures the disk space of an order, in a book whose tables are so small that nearly everything moves to disk.
 
   bench/files/measure.py build/release/casbook [OTHER_CASBOOK] [--rows 200000] [--age 1000000] [--rounds 3]
@@ -94,14 +93,6 @@ def time_import(host: Host, count: int) -> float:
     return time.monotonic() - begun
 
 
-def measure_import(host: Host, count: int) -> list[float]:
-    """Returns the seconds for so many payments, and then for so many accounts."""
-    serve_book(host, Row("files"))
-    applied = time_apply(host, "age", "table", count)
-    settle(host)
-    return [applied, time_import(host, count)]
-
-
 def serve_book(host: Host, row: Row) -> None:
     files = host.folder / "init"
     host.run(f"init {BOOK} --dir {files}")
@@ -153,11 +144,6 @@ def main() -> None:
     for name, by_program in seconds.items():
         medians = [statistics.median(times) for times in by_program.values()]
         print(f"| {name} | {', '.join(f'{each:.3f}' for each in medians)} | {medians[0] / medians[-1]:.2f} |")
-    print(f"\n| seconds to apply {options.age:,} payments | to import as many accounts | ratio |\n|---|---|---|")
-    for _ in range(options.rounds):
-        with Workspace(options.casbook[0].parent) as workspace:
-            applied, imported = measure_import(Host(workspace, options.casbook[0], BOOK), options.age)
-        print(f"| {applied:.2f} | {imported:.2f} | {imported / applied:.2f} |")
     print("\n| file, with the first program | bytes per order in ID runs | in the archive |\n|---|---|---|")
     for kind in KINDS:
         with Workspace(options.casbook[0].parent) as workspace:

@@ -71,13 +71,10 @@ int64_t KeptRuns::send_due(RemoteAttempts& attempts) {
     if (!run->is_full() && partial_count >= kPartialRunsMax) break;
     run->replies.reserve(run->size());
     const auto take = [run](GatewayReply& reply) { run->replies.push_back(std::move(reply)); };
-    attempts.router().send({{.bytes = run->bytes(),
-                             .is_change = true,
-                             .lane = lane_,
-                             .is_stamped = true,
-                             .ends = run->ends()},
-                            take,
-                            [this, run](bool is_sent) { return has_ended(*run, is_sent); }});
+    attempts.router().send(
+        {{.bytes = run->bytes(), .is_change = true, .is_stamped = true, .ends = run->ends()},
+         take,
+         [this, run](bool is_sent) { return has_ended(*run, is_sent); }});
     partial_count += !run->is_full();
     sent_.splice(sent_.end(), waiting_, run);
   }

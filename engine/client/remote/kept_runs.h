@@ -15,8 +15,6 @@ namespace casbook::client {
 
 class KeptRuns {
  public:
-  explicit KeptRuns(Lane lane) : lane_(lane) {}
-
   void set_listener(AttemptListener& listener) { listener_ = &listener; }
 
   // Sets `sent.is_kept` if it takes the request, and returns whether send_due() has to be called.
@@ -40,7 +38,6 @@ class KeptRuns {
   bool has_ended(const Run& run, bool is_sent);
   void pass_on_replies(Runs::iterator run, RemoteAttempts& attempts);
 
-  const Lane lane_;
   AttemptListener* listener_ = nullptr;
   // Relaxed: a stale value sends a run to the wrong group, which redirects each of its transfers.
   base::PrivateAtomic<bool> is_one_group_{};

@@ -83,22 +83,16 @@ class RemoteBackend final : public Backend {
   Result<uint64_t> find_book_number() override { return attempts_->router().facts()->book; }
 
   Result<void> start_threads(AttemptListener& listener) override {
-    payments_.set_listener(listener);
-    refunds_.set_listener(listener);
+    kept_.set_listener(listener);
     return start_loop(thread_, "casbook-client", [&] { return run_turn(listener); });
   }
 
   Ended commit_directly(Submission& sent) override {
-    const auto* const transfer = std::get_if<Transfer>(&sent.request);
-    const bool is_refund = transfer && transfer->kind == PaymentKind::refund;
-    if ((is_refund ? refunds_ : payments_).keep(sent)) post([] {});
+    if (kept_.keep(sent)) post([] {});
     return std::nullopt;
   }
 
-  void return_kept(bool is_last) override {
-    payments_.return_kept(is_last);
-    refunds_.return_kept(is_last);
-  }
+  void return_kept(bool is_last) override { kept_.return_kept(is_last); }
 
   void start(Requests requests) override {
     const auto needs_attempt = [](const RequestPtr& one) { return one->step != Step::forwarded; };
@@ -174,9 +168,8 @@ class RemoteBackend final : public Backend {
     if (std::exchange(is_in_turn_, true)) attempts_->router().disconnect({Code::no_memory});
     if (news.has_abandoned_waits) attempts_->router().cancel_abandoned_waits();
     for (const RequestPtr& request : news.started) attempts_->start(request);
-    const int64_t due_ns =
-        std::min({payments_.send_due(*attempts_), refunds_.send_due(*attempts_)});
-    const std::vector<RequestPtr> finished = attempts_->advance(due_ns, wake_.fd());
+    const std::vector<RequestPtr> finished =
+        attempts_->advance(kept_.send_due(*attempts_), wake_.fd());
     update_known_book();
     listener.settle(finished);
     is_in_turn_ = false;
@@ -189,8 +182,7 @@ class RemoteBackend final : public Backend {
   KnownBook known_book_;  // for reopen(); a ForkPause guards its changes
   const arena::OsFile wake_{arena::make_event()};
   std::optional<RemoteAttempts> attempts_;  // Only the thread uses it.
-  KeptRuns payments_{Lane::payments};
-  KeptRuns refunds_{Lane::reads};  // The search for an old original holds up its connection.
+  KeptRuns kept_;
   bool is_in_turn_ = false;
   std::thread thread_;
   std::mutex mutex_;

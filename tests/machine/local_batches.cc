@@ -145,6 +145,44 @@ TEST(LocalBatches, AreCommittedBeforeAnyOtherCallOfTheirClient) {
     });
 }
 
+TEST(LocalBatches, AreCommittedBeforeTheReleaseOfALeaseWhoseHandleWasDropped) {
+  expect_sound(1, [](Site& site) {
+    Shop shop(site, "A");
+    {
+      const client::HeldLease lease =
+          must_succeed(shop.client().call(client::AcquireLease{"drawer"}), "the lease");
+      for (uint64_t id = 0; id < 5; ++id) shop.submit(shop.make_top_up(id).guard(lease), id);
+      require(!is_paid(site, shop.name_id(4)), "the burst is not gathered");
+    }
+    scheduler().sleep(50 * kMillisecond);
+    for (const auto& [tag, outcome] : shop.collect(5))
+      require(static_cast<bool>(outcome), "the release has overtaken a transfer");
+  });
+}
+
+TEST(LocalBatches, KeepTheOrderOfOneThreadWhileTheWatcherCommits) {
+  constexpr uint64_t kCount = 800;
+  for (uint64_t seed = 1; seed <= 4; ++seed)
+    expect_sound(seed, [](Site& site) {
+      Shop shop(site, "A");
+      // Only another thread is ever preempted, so it can be within a commit at the next submission.
+      static const std::thread::id submitter = std::this_thread::get_id();
+      base::probes.access = [](const void*) {
+        if (std::this_thread::get_id() != submitter && scheduler().random().one_in(20))
+          scheduler().sleep(kMicrosecond);
+      };
+      for (uint64_t id = 0; id < kCount; ++id) {
+        shop.submit(shop.make_top_up(id), id);
+        scheduler().sleep(5 * kMicrosecond);
+      }
+      Position last;
+      for (const auto& [id, outcome] : shop.collect(kCount)) {
+        const Position position = std::get<client::Paid>(*outcome).position;
+        require(std::exchange(last, position) < position, "a transfer has overtaken another");
+      }
+    });
+}
+
 TEST(LocalBatches, AnswerRandomRequestsAsTheGeneralPathDoesOneByOne) {
   constexpr uint64_t kFirstId = 10;
   constexpr uint64_t kCount = 300;

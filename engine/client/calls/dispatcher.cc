@@ -285,6 +285,7 @@ bool Dispatcher::run_timer() {
   const auto orphans = std::exchange(alarm_->orphans, {});
   const bool has_loss = std::exchange(alarm_->has_loss, false);
   alarm.unlock();
+  if (!orphans.empty()) backend_->commit_kept();  // They may guard submitted transfers.
   Lock lock(mutex_);
   const int64_t now_ns = base::monotonic_ns();
   for (const HoldingPtr& lease : orphans) queue_.release_lease(lease, now_ns);

@@ -143,6 +143,22 @@ std::optional<AttachedBook::LockedSession> AttachedBook::try_take_session() {
   return std::nullopt;
 }
 
+std::optional<AttachedBook::LockedSession> AttachedBook::take_own_session() {
+  // Relaxed: two threads that get the same number only share a session.
+  static base::PrivateAtomic<size_t> thread_count{};
+  thread_local const size_t thread_number = [] {
+    const size_t number = thread_count.load_relaxed();
+    thread_count.store_relaxed(number + 1);
+    return number;
+  }();
+  // In a full book, only the first sessions of the pool are open.
+  for (const size_t index : {thread_number % pool_.size(), size_t{0}})
+    if (LockedSession taken = lock_session(index);
+        taken.pooled->session || open_session(*taken.pooled, known_file()))
+      return taken;
+  return std::nullopt;
+}
+
 void AttachedBook::close() {
   const std::lock_guard turn(attaching_);
   is_closed_ = true;

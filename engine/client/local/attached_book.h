@@ -56,6 +56,9 @@ class AttachedBook {
   Result<LockedSession> take_session(const FilePtr& file);
   // Returns a session in the file that was found last, if one is free within a few microseconds.
   std::optional<LockedSession> try_take_session();
+  // Works like try_take_session(), but waits for the one session that this thread always gets. Its
+  // commits there take effect in their order.
+  std::optional<LockedSession> take_own_session();
   // The session with that index may be closed, or be in any file.
   LockedSession lock_session(size_t index) {
     return {std::unique_lock(pool_[index].mutex), &pool_[index]};

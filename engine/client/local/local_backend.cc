@@ -116,7 +116,7 @@ class LocalBackend final : public Backend {
 Ended LocalBackend::commit_directly(Submission& sent) {
   sent.is_kept = forwarder_.try_keep(sent);
   if (sent.is_kept || !is_one_of<Transfer, Linked>(sent.request)) return std::nullopt;
-  auto taken = attached_.try_take_session();
+  auto taken = sent.tag ? attached_.take_own_session() : attached_.try_take_session();
   if (!taken) return std::nullopt;
   sent.is_kept = batches_.try_keep(*taken, sent);
   if (sent.is_kept) {

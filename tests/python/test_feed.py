@@ -67,6 +67,15 @@ class ToPostgres(Scene):
         self.assertEqual(self.sql("SELECT DISTINCT id, made_by FROM statements WHERE made_by IS NOT NULL"), ["remote default"])
         self.assertEqual(self.sql("SELECT id, made_by, ended_by FROM holds"), ["h default default"])
 
+    def test_an_invisible_character_arrives_in_a_database_without_an_encoding(self) -> None:
+        self.sql("CREATE DATABASE bytes ENCODING SQL_ASCII TEMPLATE template0")
+        self.postgres.url = self.postgres.url.replace("/postgres?", "/bytes?")
+        host = unserved_host(self)
+        with host.open_client("memory") as client:
+            client.pay(Transfer("pasted", "EUR").describe("Invoice \u200e42").debit("bank", 1).credit("bob", 1))
+        host.run(f"feed till --to {self.postgres.url} --once")
+        self.assertEqual(self.sql("SELECT reference FROM payments WHERE id = 'pasted'"), ["Invoice \u200e42"])
+
     def test_each_kind_of_record_is_in_its_table(self) -> None:
         host, hold = unserved_host(self), "0a1b2c3d-0000-4000-8000-00000000abcd"
         client = self.enterContext(host.open_client("memory"))

@@ -2,6 +2,7 @@
 // proceeds only if that has the expected position. A second feed, a lost reply to a commit, or a
 // server that lost its last commits therefore cannot duplicate or skip a payment.
 #include <array>
+#include <nlohmann/json.hpp>
 
 #include "base/error.h"
 #include "feed/postgres_connection.h"
@@ -167,7 +168,10 @@ class Postgres final : public Target {
   Result<Cursor> open(const std::string& book_id) override;
   Result<void> begin(Position after) override;
   Result<void> write(RowKind kind, const RowList& rows) override {
-    return run(kRowStatements[static_cast<size_t>(kind)], {rows.as_array()});
+    std::string array = rows.as_array();
+    // A database in SQL_ASCII takes an invisible character, but refuses its escape.
+    if (array.contains("\\u")) array = nlohmann::json::parse(array).dump();
+    return run(kRowStatements[static_cast<size_t>(kind)], {std::move(array)});
   }
   Result<void> commit(const Cursor& cursor) override;
   Result<std::optional<Activity>> read_activity() override;

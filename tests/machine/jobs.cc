@@ -179,6 +179,7 @@ TEST(OverdueSpill, PausesTheJournalBeforeTheTableIsFullAndEndsWithTheSpill) {
       const auto fill_to = [&](double share) {
         while (site.client().book().activity().payments_fill < share) site.send_requests(5);
       };
+      site.send_requests(5);
       scheduler().pause("spiller");
       fill_to(0.6);
       require(find_longest_pause_ns() == 0, "a table with room pauses the journal");

@@ -26,12 +26,12 @@ void BackgroundJob::serve() {
   const std::string idle_name = std::string(thread_name_) + '~';
   std::unique_lock lock(mutex_);
   while (work_) {
-    (void)pthread_setname_np(pthread_self(), thread_name_);
     lock.unlock();
+    (void)pthread_setname_np(pthread_self(), thread_name_);
     work_();
+    (void)pthread_setname_np(pthread_self(), idle_name.c_str());
     lock.lock();
     work_ = nullptr;
-    (void)pthread_setname_np(pthread_self(), idle_name.c_str());
     changed_.notify_all();
     changed_.wait_for(lock, kIdleTimeMax, [this] { return work_ || must_stop_; });
   }

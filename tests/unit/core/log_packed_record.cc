@@ -108,7 +108,8 @@ TEST(PackedCopy, IsHowTheRingKeepsAHoldAndItsDamageIsNotJournaled) {
   EXPECT_LT(2 * copy.count, plain.count);
   EXPECT_EQ(peek_kind(replica.store(), lsn), Kind::hold);
 
-  base::AtomicU64& word = IdTable(book).record_words(lsn)[copy.count - 2];
+  const IdTable table(book);
+  base::AtomicU64& word = table.record_words(lsn)[copy.count - 2];
   word.store_relaxed(word.load_relaxed() ^ 1);
   EXPECT_EQ(fetch_encoded(replica.store(), lsn, plain), Fetch::damaged);
   EXPECT_EQ(code_of(replica->take(lsn, 1 << 20)), Code::damaged);

@@ -123,7 +123,7 @@ class TaskLimit : public HostLimits {
       std::string name;
       std::ifstream(task.path() / "comm") >> name;
       count += !name.empty() && !name.starts_with("iou-") && name != "checkpoint" &&
-               name != "archivist" && name != "indexer";
+               name != "archivist" && name != "indexer" && !name.ends_with('~');
     }
     return count;
   }

@@ -69,6 +69,13 @@ TEST(BackgroundJob, KeepsItsThreadBetweenPiecesOfWorkAndEndsItWhenIdle) {
       scheduler().sleep(rest_ns);
     }
     require(counts == std::vector{1, 2, 3, 1}, "the work ran on the wrong threads");
+    daemon::raise_trouble({.name = "thread_refused", .subject = "other"});
+    require(job.begin(count_on_thread), "the thread was refused");
+    scheduler().sleep(kMillisecond);
+    require(!scheduler().has_job("tally~"), "an idle thread keeps a task that other work needs");
+    daemon::clear_troubles("thread_refused");
+    require(job.begin(count_on_thread), "the thread was refused");
+    job.join();
     job.stop();
     require(!scheduler().has_job("tally~"), "the thread outlasts its job");
   });

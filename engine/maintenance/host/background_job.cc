@@ -1,5 +1,7 @@
 #include "maintenance/host/background_job.h"
 
+#include <algorithm>
+
 #include "base/assert.h"
 #include "maintenance/host/troubles.h"
 
@@ -30,9 +32,12 @@ void BackgroundJob::serve() {
     (void)pthread_setname_np(pthread_self(), thread_name_);
     work_();
     (void)pthread_setname_np(pthread_self(), idle_name.c_str());
+    const bool are_threads_scarce =
+        std::ranges::contains(standing_troubles(), "thread_refused", &Trouble::name);
     lock.lock();
     work_ = nullptr;
     changed_.notify_all();
+    if (are_threads_scarce) break;  // Other work may be waiting for this task.
     changed_.wait_for(lock, kIdleTimeMax, [this] { return work_ || must_stop_; });
   }
   is_serving_ = false;

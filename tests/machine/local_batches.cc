@@ -1,5 +1,9 @@
 // Bursts of submitted transfers on one host, which the client commits in batches.
+#include <thread>
+
 #include <gtest/gtest.h>
+
+#include <casbook/client.h>
 
 #include "machine/support/fault_scene.h"
 #include "machine/support/simulation.h"

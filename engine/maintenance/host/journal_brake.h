@@ -23,7 +23,7 @@ struct Backlog {
 inline int64_t find_record_pause_ns(const Backlog& backlog) {
   constexpr double kPauseNsMax = 20'000;
   constexpr double kFreeShare = 0.75;
-  const auto free_records = static_cast<double>(1'000'000 / base::tuning.file_size_divisor);
+  const auto free_records = 1e6 / static_cast<double>(base::tuning.file_size_divisor);
   const double index_pressure = static_cast<double>(backlog.unindexed_records) / free_records - 1;
   const double spill_pressure = (backlog.unspilled_share - kFreeShare) / (1 - kFreeShare);
   const double pressure = std::clamp(std::max(index_pressure, spill_pressure), 0.0, 1.0);

@@ -6,6 +6,7 @@
 #include "api/book_impl.h"
 #include "api/payment_uses.h"
 #include "base/clock.h"
+#include "book/accounts/slot_table.h"
 #include "history/account_ownership.h"
 #include "history/account_page.h"
 #include "history/book_history.h"

@@ -32,7 +32,7 @@ std::span<const std::byte> pack_record(std::span<const uint64_t> record, std::sp
 // Returns the item with which `bytes` begin, or nothing.
 std::span<const std::byte> find_packed_record(std::span<const std::byte> bytes);
 // Returns false unless that item gives a record with this position and a valid checksum. The item
-// may lie in `record`.
+// may be stored in `record`.
 bool unpack_record(std::span<const std::byte> item, Position position, EncodedRecord& record);
 
 }  // namespace casbook::log

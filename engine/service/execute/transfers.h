@@ -27,7 +27,7 @@ struct PreparedTransfer {
 };
 // The cells of so many transfers stay in a core's own cache.
 constexpr size_t kPreparedTransfersMax = 32;
-// Prefetches the cells that those of these transfers point to. Call it before the first commit.
+// Prefetches the holds that the transfers will relink. Call it before the first commit.
 void prefetch_further(std::span<const PreparedTransfer> transfers, const api::Core& core);
 // Pass a refusal on to TransferExecutor::review().
 Result<client::Paid> commit_prepared(const PreparedTransfer& transfer, Session& session);

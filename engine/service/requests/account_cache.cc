@@ -116,7 +116,7 @@ AccountCache::Entry& AccountCache::find_entry(std::string_view word, size_t hash
   }
 }
 
-// The largest table begins anew.
+// Doubles the table, or empties it if it has its largest size.
 void AccountCache::make_room() {
   if (entries_.size() == kCacheEntriesMax) {
     std::ranges::fill(entries_, Entry{});

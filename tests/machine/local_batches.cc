@@ -81,7 +81,7 @@ class Shop {
 
   std::pair<Amount, Amount> read_card(uint64_t number) {
     const client::AccountView card =
-        must(client_.call(client::ReadAccount{name_card(number)}), "read");
+        must_succeed(client_.call(client::ReadAccount{name_card(number)}), "read");
     return {card.available, card.held};
   }
 
@@ -222,8 +222,9 @@ TEST(Statement, WaitsForItsOwnAccountButNotForOtherPayments) {
     scheduler().pause("collector");
     must_succeed(payer.client().call(payer.make_top_up(2, 1)), "the second top-up");
     const auto read = [&](uint64_t card) { return client::ReadStatement{reader.name_card(card)}; };
-    require(must(reader.client().call(read(0), 500ms), "the statement").payments.size() == 1,
-            "the statement lacks its line");
+    require(
+        must_succeed(reader.client().call(read(0), 500ms), "the statement").payments.size() == 1,
+        "the statement lacks its line");
     require(!reader.client().submit(read(1), 1), "a statement has ended at once");
     require(reader.client().collect(500ms).empty(), "a statement ignores its account's payment");
     scheduler().resume("collector");

@@ -109,7 +109,7 @@ class LocalBackend final : public Backend {
   TurnWatcher turns_{attached_, *this};
   base::PrivateAtomic<uint64_t> batched_count_{};  // Relaxed: a lost count only gathers less.
   uint64_t batched_before_search_ = 0;             // Only the worker of searches uses it.
-  std::mutex mutex_;  // of the workers' threads and queues
+  std::mutex mutex_;                               // of the workers' threads and queues
   std::array<Worker, kWorkerCount> workers_;
 };
 

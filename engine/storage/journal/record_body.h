@@ -19,7 +19,7 @@ struct BodyRecord {
   Position position;
   std::span<const uint64_t> encoded;  // empty for a packed payment
   commit::PaymentImage payment;
-  std::span<const std::byte> item;  // its bytes in the body, unless they are plain
+  std::span<const std::byte> item;               // its bytes in the body, unless they are plain
   std::unique_ptr<log::EncodedRecord> unpacked;  // the memory of `encoded`, if it has an item
   // For a packed payment, these are the states of the decoder around its item.
   PaymentCoder coder_before;

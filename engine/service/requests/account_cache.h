@@ -36,12 +36,13 @@ class AccountCache {
   struct alignas(64) Entry {
     Account account{};
     uint8_t word_bytes = 0;  // 0 in a free entry
-    char word[55] = {};
+    char word[51] = {};
 
     bool holds(std::string_view wanted) const {
       return std::string_view(word, word_bytes) == wanted;
     }
   };
+  static_assert(sizeof(Entry) == 64, "an entry is one cache line");
 
   size_t hash_word(std::string_view word) const;
   Entry& find_entry(std::string_view word, size_t hash);

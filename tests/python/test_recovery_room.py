@@ -40,6 +40,22 @@ class RecoveryRoom(Scene):
         copy.run(f"restore {self.backup} --dir {copy.journal}")
         self.expect_available(copy.start(), "31.00")
 
+    def test_a_drop_frees_the_files_that_a_statement_has_read(self):
+        host = SmallHost(self)
+        open_accounts(host.start())
+        pay_sales(host, range(3 * TABLE))
+        host.run("checkpoint till")
+        cut = note_time()
+        pay_sales(host, range(3 * TABLE, 3 * TABLE + 100))
+        host.run("checkpoint till")
+        archived = min(host.journal.glob("archive/records-*"))
+        with host.reboot().open_client() as client:
+            pages = client.statement("alice", newest_first=True)
+            self.assertEqual(sum(len(page.items) for page in pages), 3 * TABLE + 100)
+        host.run(f"journal drop-history till --before {cut} --yes")
+        self.assertFalse(archived.exists())
+        self.assertNotIn(archived.name, run("ls", "-l", f"/proc/{host.daemon.pid}/fd", code=None).stdout)
+
     def test_a_restore_puts_old_history_on_the_cold_disk(self):
         host, cold = SmallHost(self), self.make_folder("/dev/shm")
         host.configure_table("journal", cold_directory=str(cold), cold_after="1ms")

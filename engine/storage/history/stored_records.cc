@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/error.h"
+#include "history/archive_reader.h"
 #include "journal/checkpoint.h"
 #include "journal/directory_storage.h"
 #include "journal/state_file.h"
@@ -272,12 +273,30 @@ const Extent* StoredRecords::find(uint64_t lsn) const {
   return best;
 }
 
+Result<std::shared_ptr<ArchiveReader>> StoredRecords::open_file(const Extent& extent) const {
+  constexpr size_t kOpenFilesMax = 8;  // The directories of one take up to 1.3 MiB.
+  std::unique_lock lock(open_files_mutex_);
+  for (const auto& [header, reader] : open_files_)
+    if (header == extent.file) return reader;
+  lock.unlock();
+  auto reader = ArchiveReader::open(*extent.storage, extent.file->name(), *extent.file,
+                                    ArchiveReader::Purpose::lookups);
+  if (!reader) return reader;
+  lock.lock();
+  if (open_files_.size() == kOpenFilesMax) open_files_.pop_front();
+  open_files_.emplace_back(extent.file, *reader);
+  return reader;
+}
+
 Result<void> StoredRecords::read(const Extent& extent, Selection& wanted,
                                  const WordSink& sink) const {
   if (!wanted.has_next_in(extent.range)) return {};
   CASBOOK_ASSERT(!extent.file || (extent.storage && !extent.fault));
   if (extent.fault) return *extent.fault;
-  if (extent.file) return read_archive_file(*extent.storage, *extent.file, wanted, sink);
+  if (extent.file) {
+    const auto file = open_file(extent);
+    return file ? (*file)->read(wanted, sink) : file.error();
+  }
   journal::EntryReader reader = read_entries_from(*journal_, segments_, wanted.next());
   const auto offsets = journal::EntryOffsets::share(journal_->describe());
   // Never uses the entry behind the last wanted record, which may be half written.

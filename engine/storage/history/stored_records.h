@@ -2,7 +2,9 @@
 // daemon may write and remove files at the same time.
 #pragma once
 
+#include <deque>
 #include <map>
+#include <mutex>
 
 #include "commit/store.h"
 #include "history/archive_file.h"
@@ -10,6 +12,8 @@
 #include "history/retention.h"
 
 namespace casbook::history {
+
+class ArchiveReader;
 
 // A file of the archive, or the journal's records between two resizes.
 struct Extent {
@@ -79,6 +83,7 @@ class StoredRecords {
   Result<void> expect_one_history(std::span<const LayoutPoint> checkpoints) const;
   void add_resized_journal(Position last, std::vector<LayoutPoint> layout_points,
                            ListingCache& cache);
+  Result<std::shared_ptr<ArchiveReader>> open_file(const Extent& extent) const;
 
   std::unique_ptr<journal::Storage> journal_;
   std::unique_ptr<journal::Storage> archive_;
@@ -90,6 +95,9 @@ class StoredRecords {
   std::map<std::string, ArchiveHeader> headers_;  // by path
   std::vector<Extent> extents_;                   // begins with files()
   std::vector<uint64_t> file_reaches_;  // the last LSN in each file and all files before it
+  mutable std::mutex open_files_mutex_;
+  // The files that were opened last, by their headers in `headers_`.
+  mutable std::deque<std::pair<const ArchiveHeader*, std::shared_ptr<ArchiveReader>>> open_files_;
 };
 
 // Returns the runs of LSNs that the ranges make together, in order.

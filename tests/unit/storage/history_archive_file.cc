@@ -1,9 +1,13 @@
 // Tests that an archive file is either complete or absent, and that any damage in it is detected.
+#include <cstring>
+#include <thread>
+
 #include <gtest/gtest.h>
 
 #include "api/plan.h"
 #include "history/archive_compaction.h"
 #include "history/archive_frames.h"
+#include "history/archive_reader.h"
 #include "journal/paced_storage.h"
 #include "log/record.h"
 #include "support/faulty_storage.h"
@@ -77,6 +81,60 @@ TEST(ArchiveFile, ALookupReadsOneSmallFrame) {
   }));
   EXPECT_EQ(found, 39'000u);
   EXPECT_LE(read_bytes, 16u << 10);
+}
+
+uint64_t look_up(history::ArchiveReader& reader, uint64_t lsn) {
+  history::Selection wanted({lsn, lsn});
+  uint64_t found = 0;
+  must(reader.read(wanted, [&](auto words) {
+    found = words.back();
+    return true;
+  }));
+  return found;
+}
+
+TEST(ArchiveFile, AnOpenFileReadsEachDirectoryOnce) {
+  FaultyStorage disk(1);
+  must(write(disk, 40'000));
+  const history::ArchiveHeader file = must(history::list_archive(disk)).at(0);
+  uint64_t read_count = 0;
+  const journal::PacedStorage counted(disk, [&](uint64_t) {
+    ++read_count;
+    return Result<void>();
+  });
+  const auto reader = must(history::ArchiveReader::open(counted, file.name(), file,
+                                                        history::ArchiveReader::Purpose::lookups));
+  for (uint64_t lsn = 40'000; lsn > 0; lsn -= 400) ASSERT_EQ(look_up(*reader, lsn), lsn);
+  read_count = 0;
+  for (uint64_t lsn = 40'000; lsn > 0; lsn -= 400) ASSERT_EQ(look_up(*reader, lsn), lsn);
+  EXPECT_EQ(read_count, 100u);
+}
+
+TEST(ArchiveFile, ThreadsShareAnOpenFile) {
+  FaultyStorage disk(1);
+  must(write(disk, 40'000));
+  const history::ArchiveHeader file = must(history::list_archive(disk)).at(0);
+  const auto reader = must(history::ArchiveReader::open(disk, file.name(), file,
+                                                        history::ArchiveReader::Purpose::lookups));
+  std::vector<std::jthread> threads;
+  for (uint64_t first = 1; first <= 4; ++first)
+    threads.emplace_back([&reader, first] {
+      for (uint64_t lsn = first; lsn <= 40'000; lsn += 397) EXPECT_EQ(look_up(*reader, lsn), lsn);
+    });
+}
+
+TEST(ArchiveFile, FailsItsCheckIfItsTableNamesAPlaceBeyondItsRecords) {
+  FaultyStorage disk(1);
+  must(write(disk, 12'000));
+  const history::ArchiveHeader file = must(history::list_archive(disk)).at(0);
+  std::vector<std::byte> bytes = disk.content(file.name());
+  history::SectionTable table;
+  std::memcpy(&table, &bytes[sizeof file], sizeof table);
+  table.places[table.count++] = {.records_before = 12'000, .block = 1};
+  table.checksum = history::sum_header(table, file.checksum);
+  std::memcpy(&bytes[sizeof file], &table, sizeof table);
+  disk.put(file.name(), bytes);
+  EXPECT_EQ(code_of(history::check_archive_file(disk, file)), Code::damaged);
 }
 
 TEST(ArchiveFile, MergesLeaveFewFilesAndRewriteEachRecordSeldom) {

@@ -189,6 +189,40 @@ TEST_F(IndexScans, GiveTheSameStatementIfTheIndexAnswersOutOfOrderOrOutOfRange) 
   }
 }
 
+// A page that goes forward uses only the index, and one that goes backward follows links.
+TEST_F(IndexScans, GiveTheSameLinesByLinksAsByTheIndex) {
+  index_anew(nullptr);
+  size_t search_count = 0;
+  const auto source = std::make_shared<GarbledSource>(must(history::Catalog(core_).list()),
+                                                      [&](Lsns&) { ++search_count; });
+  history::Timeline timeline(core_, source);
+  const auto read_lsns = [&](const history::PageRequest& request) {
+    Lsns lsns;
+    for (const HistoryLine& line : must(history::read_account_lines(timeline, request)).lines)
+      lsns.push_back(line.payment.position.lsn());
+    return lsns;
+  };
+  size_t pages_without_search = 0;
+  for (const Account account : journal_.accounts()) {
+    const Lsns forward =
+        read_lsns({account, {1, timeline.end().lsn()}, false, UINT32_MAX, never_stops});
+    for (const uint64_t lines_max : {2 + forward.size() / 20, 1 + forward.size()}) {
+      Lsns backward;
+      history::Range rest{1, timeline.end().lsn()};
+      for (Lsns page{0}; !page.empty(); backward.append_range(page)) {
+        search_count = 0;
+        page = read_lsns({account, rest, true, lines_max, never_stops});
+        if (page.empty()) continue;
+        rest.last = page.back() - 1;
+        pages_without_search += search_count == 0 && page.front() != page.back();
+      }
+      std::ranges::reverse(backward);
+      ASSERT_EQ(backward, forward) << "account " << account.index << ", pages of " << lines_max;
+    }
+  }
+  EXPECT_GT(pages_without_search, 0u);
+}
+
 TEST_F(IndexScans, FindTheSameRecordsOfAnId) {
   std::vector<PaymentId> ids;
   for (size_t i = 0; i < journal_.ids().size(); i += journal_.ids().size() / 150)

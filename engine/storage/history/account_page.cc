@@ -1,6 +1,7 @@
 #include "history/account_page.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "api/history_client.h"
 #include "base/assert.h"
@@ -8,6 +9,7 @@
 #include "book/accounts/payment_record.h"
 #include "book/accounts/reading.h"
 #include "commit/read.h"
+#include "history/archive_reader.h"
 
 namespace casbook::history {
 
@@ -27,6 +29,7 @@ class PageReader {
   Result<void> read(std::vector<IndexPart> parts) {
     if (request_.is_newest_first) std::ranges::reverse(parts);
     for (IndexPart& part : parts) {
+      part.records.last = std::min(part.records.last, previous_lsn_);
       while (!part.records.is_empty() && !is_full()) {
         if (request_.must_stop())
           return base::error_of(Code::wait_timeout, "the search of the history did not finish");
@@ -42,19 +45,26 @@ class PageReader {
   std::vector<uint64_t> take_words() { return std::move(words_); }
 
  private:
+  // A record with lines of the account, in `batch_words_`.
   struct Found {
     Position position;
     size_t line_count;
-    std::vector<uint64_t> words;
+    size_t first_word;
+    size_t word_count;
   };
 
+  // The index is searched only where no link names the next record, or where records lie so close
+  // together that one read serves several.
   Selection take_batch(IndexPart& part) {
+    const uint64_t scanned_max = std::exchange(slice_records_, kSliceRecords);
+    if (scanned_max == 1 && part.records.last == previous_lsn_) {
+      --part.records.last;
+      return Selection({previous_lsn_, previous_lsn_});
+    }
     const BatchLimits limits{.is_backward = request_.is_newest_first,
                              .listed_max = request_.lines_max - line_count_,
-                             .scanned_max = slice_records_};
-    Selection batch = Index(timeline_).take_batch({&key_, 1}, part, limits);
-    if (!part.is_indexed) slice_records_ = kSliceRecords;
-    return batch;
+                             .scanned_max = scanned_max};
+    return Index(timeline_).take_batch({&key_, 1}, part, limits);
   }
 
   // Most changes state the account's version, which is the position of its previous change. A page
@@ -72,22 +82,24 @@ class PageReader {
   }
 
   Result<void> add(Selection batch) {
-    std::vector<Found> found;
-    std::vector<HistoryLine> lines;
-    auto read = timeline_.read(std::move(batch), [&](const log::Record& record) {
+    found_.clear();
+    batch_words_.clear();
+    auto read = timeline_.read(std::move(batch), [this](const log::Record& record) {
       if (request_.is_newest_first) follow_version(record);
-      lines.clear();
-      book::append_history(timeline_.core().tables, record, request_.account, lines);
-      if (lines.empty()) return true;
-      found.push_back({record.position, lines.size(), {}});
-      append_encoded(record, found.back().words);
+      lines_.clear();
+      book::append_history(timeline_.core().tables, record, request_.account, lines_);
+      if (lines_.empty()) return true;
+      const size_t first_word = batch_words_.size();
+      append_encoded(record, batch_words_);
+      found_.push_back(
+          {record.position, lines_.size(), first_word, batch_words_.size() - first_word});
       return true;
     });
     if (!read) return read;
-    if (request_.is_newest_first) std::ranges::reverse(found);
-    for (const Found& record : found) {
+    if (request_.is_newest_first) std::ranges::reverse(found_);
+    for (const Found& record : found_) {
       if (is_full()) break;
-      words_.insert(words_.end(), record.words.begin(), record.words.end());
+      words_.append_range(std::span(batch_words_).subspan(record.first_word, record.word_count));
       line_count_ += record.line_count;
       last_ = record.position;
     }
@@ -97,10 +109,16 @@ class PageReader {
   Timeline& timeline_;
   const PageRequest& request_;
   const IndexKey key_;
+  KeptArchiveFile kept_file_;  // Each link is a read of its own.
   std::vector<uint64_t> words_;
+  // These three belong to one batch, and keep their memory for the next.
+  std::vector<Found> found_;
+  std::vector<uint64_t> batch_words_;
+  std::vector<HistoryLine> lines_;
   uint64_t line_count_ = 0;
   Position last_;
-  uint64_t previous_lsn_ = UINT64_MAX;  // No unread record after it changes the account.
+  // No unread record after it changes the account.
+  uint64_t previous_lsn_ = find_account_records(timeline_.core(), request_.account.index).last;
   // The newest record of a page is usually the account's last change.
   uint64_t slice_records_ = request_.is_newest_first ? 1 : kSliceRecords;
 };

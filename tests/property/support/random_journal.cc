@@ -67,10 +67,20 @@ RandomJournal::RandomJournal(uint64_t seed, uint64_t requests)
   for (int i = 0; i < 8; ++i)
     accounts_.push_back(book_.open("free " + std::to_string(i), kNoLimits));
   accounts_.push_back(book_.open("limited"));
+  for (int i = 0; i < 3; ++i)
+    accounts_.push_back(book_.open("quiet " + std::to_string(i), kNoLimits));
+  // Each record of these two links to the previous one.
+  const Account tenant = book_.open("tenant", kNoLimits);
+  const Account landlord = book_.open("landlord", kNoLimits);
   for (uint64_t sent = 1; sent <= requests; ++sent) {
     send_request();
+    if (sent % 200 == 0)
+      must(book_.session.pay(Payment(payment_id("rent " + std::to_string(sent)))
+                                 .debit(tenant, 1)
+                                 .credit(landlord, 1)));
     if (random_.below(40) == 0 || sent % 200 == 0) write_entries();
   }
+  accounts_.push_back(landlord);
   step_time(60'000);
   must(book_.session.expire_holds());
   write_entries();

@@ -38,7 +38,11 @@ class RandomJournal {
     Amount amount;
   };
 
-  Account draw_account() { return accounts_[random_.below(accounts_.size())]; }
+  // The records of the accounts after these lie far apart.
+  static constexpr size_t kBusyAccounts = 9;
+  Account draw_account() {
+    return accounts_[random_.below(random_.below(30) == 0 ? accounts_.size() : kBusyAccounts)];
+  }
   Amount draw_amount();
   Payment begin_payment();
   Payment draw_payment(Account from, Amount amount);

@@ -110,7 +110,7 @@ TEST(ArchiveFile, AnOpenFileReadsEachDirectoryOnce) {
   EXPECT_EQ(read_count, 100u);
 }
 
-TEST(ArchiveFile, ThreadsShareAnOpenFile) {
+TEST(ArchiveFile, ServesLookupsOfSeveralCallersAtOnce) {
   FaultyStorage disk(1);
   must(write(disk, 40'000));
   const history::ArchiveHeader file = must(history::list_archive(disk)).at(0);

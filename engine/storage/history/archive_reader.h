@@ -28,14 +28,14 @@ class KeptArchiveFile {
   std::shared_ptr<const journal::File> file_;
 };
 
-// It keeps the directories that it has read, so that a wanted record costs one read. Any thread may
-// call.
+// Keeps the directories of frames that it has read, so that a wanted record costs one read. Any
+// thread may call.
 class ArchiveReader {
  public:
   // A reader either picks records through the page cache, or reads the whole file from the disk.
   enum class Purpose { lookups, verification };
 
-  // `storage` must outlive the reader. Errors: damaged, those of the disk.
+  // `storage` must outlive the reader. Errors: damaged, any disk error.
   static Result<std::shared_ptr<ArchiveReader>> open(const journal::Storage& storage,
                                                      const std::string& name,
                                                      const ArchiveHeader& header, Purpose purpose);

@@ -273,18 +273,18 @@ const Extent* StoredRecords::find(uint64_t lsn) const {
   return best;
 }
 
-Result<std::shared_ptr<ArchiveReader>> StoredRecords::open_file(const Extent& extent) const {
-  constexpr size_t kOpenFilesMax = 8;  // The directories of one take up to 1.3 MiB.
-  std::unique_lock lock(open_files_mutex_);
-  for (const auto& [header, reader] : open_files_)
+Result<std::shared_ptr<ArchiveReader>> StoredRecords::find_reader(const Extent& extent) const {
+  constexpr size_t kReadersMax = 8;  // The directories of one take up to 1.3 MiB.
+  std::unique_lock lock(readers_mutex_);
+  for (const auto& [header, reader] : readers_)
     if (header == extent.file) return reader;
   lock.unlock();
   auto reader = ArchiveReader::open(*extent.storage, extent.file->name(), *extent.file,
                                     ArchiveReader::Purpose::lookups);
   if (!reader) return reader;
   lock.lock();
-  if (open_files_.size() == kOpenFilesMax) open_files_.pop_front();
-  open_files_.emplace_back(extent.file, *reader);
+  if (readers_.size() == kReadersMax) readers_.pop_front();
+  readers_.emplace_back(extent.file, *reader);
   return reader;
 }
 
@@ -294,8 +294,8 @@ Result<void> StoredRecords::read(const Extent& extent, Selection& wanted,
   CASBOOK_ASSERT(!extent.file || (extent.storage && !extent.fault));
   if (extent.fault) return *extent.fault;
   if (extent.file) {
-    const auto file = open_file(extent);
-    return file ? (*file)->read(wanted, sink) : file.error();
+    const auto reader = find_reader(extent);
+    return reader ? (*reader)->read(wanted, sink) : reader.error();
   }
   journal::EntryReader reader = read_entries_from(*journal_, segments_, wanted.next());
   const auto offsets = journal::EntryOffsets::share(journal_->describe());

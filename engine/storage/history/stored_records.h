@@ -83,7 +83,7 @@ class StoredRecords {
   Result<void> expect_one_history(std::span<const LayoutPoint> checkpoints) const;
   void add_resized_journal(Position last, std::vector<LayoutPoint> layout_points,
                            ListingCache& cache);
-  Result<std::shared_ptr<ArchiveReader>> open_file(const Extent& extent) const;
+  Result<std::shared_ptr<ArchiveReader>> find_reader(const Extent& extent) const;
 
   std::unique_ptr<journal::Storage> journal_;
   std::unique_ptr<journal::Storage> archive_;
@@ -95,9 +95,9 @@ class StoredRecords {
   std::map<std::string, ArchiveHeader> headers_;  // by path
   std::vector<Extent> extents_;                   // begins with files()
   std::vector<uint64_t> file_reaches_;  // the last LSN in each file and all files before it
-  mutable std::mutex open_files_mutex_;
-  // The files that were opened last, by their headers in `headers_`.
-  mutable std::deque<std::pair<const ArchiveHeader*, std::shared_ptr<ArchiveReader>>> open_files_;
+  mutable std::mutex readers_mutex_;
+  // The newest readers, by their headers in `headers_`. They keep no file open.
+  mutable std::deque<std::pair<const ArchiveHeader*, std::shared_ptr<ArchiveReader>>> readers_;
 };
 
 // Returns the runs of LSNs that the ranges make together, in order.

@@ -32,8 +32,8 @@ class Session;
 struct CreateOptions {
   std::string directory = "/dev/shm";
   uint64_t accounts = 1024;
-  // Payment IDs in memory: numbers, UUIDs, ULIDs, and texts of up to 16 bytes. A longer text counts
-  // as three. A daemon moves older IDs to disk. Without one, a full book refuses new IDs.
+  // Payment IDs in memory. A daemon moves older ones to disk. Without one, a full book refuses new
+  // IDs.
   uint64_t payments = 100'000;
   uint64_t leases = 256;               // held at one time
   uint64_t ledgers = 64;
@@ -59,8 +59,7 @@ struct BookStatus {
   uint64_t bytes = 0;
   uint64_t accounts = 0, accounts_max = 0, ledgers = 0, ledgers_max = 0;
   uint64_t payment_entries = 0, payment_entries_max = 0;
-  uint64_t payments_max = 0;           // in memory, with ids of up to 16 bytes
-  uint64_t payments_max_long_ids = 0;  // with longer ones
+  uint64_t payments_max = 0;           // in memory
   // The share of payments_max that is taken by IDs which are not on disk. It is sampled, and right
   // within some percent. From 1 on, payments may be refused.
   double payments_fill = 0;

@@ -41,6 +41,7 @@ struct Transfer {
   Position original{};  // chooses the payment to refund, if its ID was paid more than once
   // In a sharded deployment, a transfer without a debit must name the account that it debits.
   std::string payer{};
+  bool is_from_file = false;  // only for `casbook apply`: see ExternalId::mark_from_file()
 
   static Transfer payment(std::string id, std::string ledger) {
     return {PaymentKind::payment, std::move(id), std::move(ledger)};

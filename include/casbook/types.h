@@ -88,6 +88,11 @@ class CASBOOK_EXPORT ExternalId {
   ExternalId canonical() const;
   bool operator==(const ExternalId& other) const;
 
+  // Only for `casbook apply`, which marks its payment IDs so that the book keeps the file that they
+  // name. A marked ID equals the unmarked one.
+  void mark_from_file(bool is_from_file = true) { is_from_file_ = is_from_file; }
+  bool is_from_file() const { return is_from_file_; }
+
  private:
   static ExternalId classify(std::string_view text);
   static ExternalId of_long_text(std::string_view text);
@@ -98,6 +103,7 @@ class CASBOOK_EXPORT ExternalId {
   std::array<uint64_t, 5> words_{};
   Kind kind_ = Kind::none;
   uint8_t size_ = 0;
+  bool is_from_file_ = false;
 };
 
 // How far an answer is safe. A level that the book cannot give is refused, never downgraded.

@@ -13,7 +13,7 @@ from doubts import confirming_options, has_doubts
 from groups import ClusterCase
 from payment_files import HEADER, Transfer, batch, message
 from remote_commands import TIME_OR_POSITION, USERS, ask, casbook, start_with_users, url_of
-from scene import Process, until
+from scene import Process, mark_time, until
 
 MIXED = HEADER + """\
 ,code,time,reference,payment_kind,related_id,hold_ttl,link_id,postings
@@ -314,6 +314,51 @@ class AcrossGroups(ClusterCase):
         self.assertEqual(self.apply(rows, url), (0, 2))
         self.assert_refused(self.ask("CASBOOK.PAYLINKED EUR PAYMENT l1 DEBIT bank 1 CREDIT alice 1 "
                                      "PAYMENT new DEBIT bank 1 CREDIT alice 1"), "^CROSSSLOT|payment_conflict")
+
+
+class WithoutRecordOrHistory(ApplyCase):
+    """The entries of long IDs have only digests, and the tag of their file."""
+
+    NAME, BATCH = "a-long-message-name", "--debit bank --ledger EUR --batch may"
+
+    def pain(self, *transfers: Transfer, part: str = "B") -> Any:
+        return self.write(message(self.NAME, batch(list(transfers), part)))
+
+    def pay_blindly(self, path: Any, options: str = "", status: int = 0) -> None:
+        confirm(f"apply B {path} {options}", url_of(self.gateway, user="blind"), status, "cannot use the record")
+
+    def drop_history(self) -> None:
+        self.gateway.stop()
+        casbook(f"journal drop-history B --before {mark_time()} --yes", self.host, 0)
+        for _ in range(2):  # Two checkpoints remove the journal's copy of that history.
+            casbook("checkpoint B", self.host.reboot(), 0)
+        self.url = url_of(start_with_users(self.host, USERS, "--socket", "none"))
+
+    def expect_refused(self, path: Any, reason: str, options: str = "") -> None:
+        before = self.available("alice"), self.available("shop")
+        for book in self.host, self.url:
+            self.assertIn(reason, casbook(f"apply B {path} {options}", book).stderr)
+        self.assertEqual((self.available("alice"), self.available("shop")), before)
+
+    def test_a_renamed_batch_is_matched_only_while_the_history_has_its_ids(self) -> None:
+        self.pay_blindly(self.pain(ALICE, SHOP))
+        self.expect_refused(self.pain(ALICE, part="C"), f'"{self.NAME}/B/2" is changed or missing')
+        self.drop_history()
+        self.expect_refused(self.pain(ALICE, SHOP, part="C"), "Only the history shows")
+
+    def test_a_message_is_matched_by_the_ids_that_it_can_have_used(self) -> None:
+        self.pay_blindly(self.pain(BAD, ALICE, SHOP), status=1)
+        self.drop_history()
+        self.assertEqual(self.counts(self.pain(SHOP, ALICE), self.url), (0, 2))
+
+    def test_a_batch_must_keep_its_paid_rows(self) -> None:
+        self.pay_blindly(self.write("Payee,Amount\nalice,1\nshop,2\n"), self.BATCH)
+        self.drop_history()
+        for rows in "alice,3\nshop,4\n", "alice,1\n":
+            self.expect_refused(self.write(f"Payee,Amount\n{rows}"), "new batch name", self.BATCH)
+        longer = self.write("Payee,Amount\nalice,1\nshop,2\nshop,5\n")
+        self.assertEqual(self.counts(longer, self.host, 0, self.BATCH), (1, 2))
+        self.assertEqual((self.available("alice"), self.available("shop")), ("1.00", "7.00"))
 
 
 class WithoutRecord(ClusterCase):

@@ -73,6 +73,21 @@ class Conversion(Scene):
             shutil.rmtree(folder, ignore_errors=True)
         host.reboot().expect_whole()
 
+    def test_a_damaged_run_is_rebuilt_by_the_conversion(self):
+        host = StoredHost(self, "0.5", "stopped")
+        damaged, = (host.journal / "ids").glob("*.ids")
+        damaged.write_bytes(damaged.read_bytes()[:4200] + b"x" * 3992)
+        host.start().expect_whole()
+
+    def test_a_run_from_before_the_conversion_is_replaced_if_it_comes_back(self):
+        """It has long IDs as texts, under which the converted book would not find them."""
+        host = StoredHost(self, "0.5", "stopped")
+        shutil.copytree(host.journal / "ids", self.folder / "former")
+        host.start().daemon.stop()
+        shutil.rmtree(host.journal / "ids")
+        (self.folder / "former").rename(host.journal / "ids")
+        host.reboot().expect_whole()
+
     def test_holds_and_refunds_continue_after_a_resize(self):
         for release in RELEASES:
             with own_scene(self, release):

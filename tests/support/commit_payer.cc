@@ -56,7 +56,7 @@ commit::PaymentWords words_of(const commit::Store& store, const SeenPayment& see
           .gone = {gone, free < shape.entries ? gone : gone + 1}};
 }
 
-// Gives the payment a second credit if there is a third account, a long ID and a reference.
+// Gives the payment a second credit if there is a third account, an ID's text and a reference.
 void extend(const SeenPayment& seen, uint64_t number, commit::PaymentImage& payment) {
   commit::PaymentWords& words = payment.words;
   commit::PaymentExtension& extension = payment.extension;
@@ -64,8 +64,8 @@ void extend(const SeenPayment& seen, uint64_t number, commit::PaymentImage& paym
   const uint64_t fee = has_third ? seen.amount / 2 : 0;
   extension.shape = {.postings = has_third ? 3u : 2u,
                      .sides = has_third ? 6u : 2u,
-                     .reference_bytes = seen.form.reference_bytes,
-                     .has_id_rest = true};
+                     .id_text_bytes = kIdBytesMax,
+                     .reference_bytes = seen.form.reference_bytes};
   const commit::PaidPosting postings[] = {
       {seen.from, seen.amount, seen.payer.version, words.before[0]},
       {seen.to, seen.amount - fee, seen.payee.version, words.before[1]},
@@ -74,11 +74,7 @@ void extend(const SeenPayment& seen, uint64_t number, commit::PaymentImage& paym
   const uint64_t entry = commit::places_of(words).entry;
   commit::set_postings({postings, extension.shape.postings}, words, extension);
   words.accounts |= entry << 2 * commit::kAccountBits;
-  const uint64_t rest = (entry + 1 + number % 2) % commit::kIdBuckets[0].entries;
-  words.answer |= rest + 1;
-  std::ranges::fill(extension.id_rest, number);
-  std::copy_n(&seen.bucket.value[commit::kPaidEntry + commit::kPaidEntryWords * rest],
-              commit::kPaidEntryWords, extension.former_rest);
+  std::ranges::fill(extension.id_text, number);
   std::ranges::fill(extension.reference, 0);
   std::memset(extension.reference, static_cast<int>('a' + number % 26), seen.form.reference_bytes);
 }

@@ -63,7 +63,7 @@ void BusyLeader::pay(int count) {
     wide.debit(book.world, static_cast<Amount>(others));
     for (size_t a = 0; a < others; ++a) wide.credit(accounts[a], 1);
     if (i % 4 == 0) must(book.session.pay(wide));
-    // A text takes two entries of its bucket.
+    // A long text gives the payment an extension.
     if (i % 5 == 0)
       must(book.session.pay(Payment(payment_id("a long id of a payment, number " +
                                                std::to_string(rounds_ * 1000 + i)))

@@ -42,13 +42,11 @@ std::vector<SessionStatus> list_sessions(const Core& core) {
   return list;
 }
 
-// With ids of up to 16 bytes.
 void add_limits(const Core& core, BookStatus& status) {
   const arena::Geometry& geometry = core.mapping->geometry();
   status.accounts_max = core.mapping->capacity(arena::GrowingTable::accounts);
   status.ledgers_max = core.mapping->capacity(arena::GrowingTable::ledgers);
   status.payments_max = geometry.payments;
-  status.payments_max_long_ids = geometry.payments / book::kLongIdWeight;
   status.leases_max = core.mapping->capacity(arena::GrowingTable::leases);
   status.sessions_max = static_cast<uint32_t>(geometry.sessions);
   status.records_max = geometry.records;

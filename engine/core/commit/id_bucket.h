@@ -3,7 +3,8 @@
 //
 //   word 0   OVER     see book/ids/payment_ids.h
 //        1   GONE
-//        2   one print per entry, from the low bits up; 0 = free, all ones = rest of a long ID
+//        2   one print per entry, from the low bits up; 0 = free, all ones = rest of a long ID,
+//            which only a book that is not converted has
 //        3   entries of 4 words: the id, the answer, a hash of the content
 //
 // Buckets have 7 entries. Stored records and checkpoints can also name buckets of 3.

@@ -45,7 +45,8 @@ constexpr uint64_t make_payment_head(uint64_t code, uint64_t term, uint64_t prin
   return code | term << 32 | print << 47 | uint64_t{has_credit_first} << 63;
 }
 
-// The entry in which a long ID continues. Precondition: the extension has the rest of an ID.
+// The entry in which a long ID continued before the book's conversion.
+// Precondition: the extension has the rest of an ID.
 constexpr uint32_t rest_entry_of(const PaymentWords& words) { return (words.answer & 7) - 1; }
 // What that entry gets.
 constexpr std::array<uint64_t, kPaidEntryWords> rest_words_of(const PaymentExtension& extension) {

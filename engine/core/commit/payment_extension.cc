@@ -76,7 +76,7 @@ bool parse_extension(const StoredExtension& stored, uint32_t slots, PaymentExten
 
 void store_extension(const Store& store, const PaymentExtension& extension, PaymentRecord& record,
                      uint64_t reference) {
-  CASBOOK_ASSERT(extension.shape.is_valid());
+  CASBOOK_ASSERT(extension.shape.is_valid() && !extension.shape.has_id_rest);
   StoredExtension stored;
   uint64_t sum = base::crc32c(UINT32_MAX, extension.shape.pack());
   uint32_t count = 1;

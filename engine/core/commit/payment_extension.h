@@ -1,6 +1,7 @@
 // What a payment on the short path has beyond the 22 words of its record: postings after the first
-// debit and the first credit, the second entry of a long ID, the ID's text, a reference, the name
-// of its user, and what a payment in a sharded deployment needs.
+// debit and the first credit, the ID's text, a reference, the name of its user, and what a payment
+// in a sharded deployment needs. Before a book's conversion, it can also have the second entry of a
+// long ID.
 //
 // The extension is stored in the one to four record slots before its record, in the same block:
 //

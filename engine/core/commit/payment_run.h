@@ -148,9 +148,6 @@ namespace casbook::commit {
   write_word(bucket.word(kPaidPrints), payment.prints, position);
   write_id_entry(payment.entry, {words.id[0], words.id[1], words.answer, payment.content},
                  position);
-  if (extension && extension->shape.has_id_rest)
-    write_id_entry(first_word_of_entry(bucket, rest_entry_of(words)), rest_words_of(*extension),
-                   position);
   bucket.state.cas_acq_rel(reference, position);                                  // [release]
   if (payment.lease) payment.lease->state.cas_acq_rel(reference, lease_version);  // [release]
   if (base::mutated(base::Mutant::payment_noted_late)) note_position(record, reference, position);

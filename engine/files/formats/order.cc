@@ -72,6 +72,7 @@ Result<void> parse_money(const OrderText& text, uint32_t scale, service::NamedRe
 Result<uint32_t> parse_order_head(const OrderText& text, service::NamedRequest& into) {
   PaymentId id;
   if (auto read = parse_id("payment id", text.payment_id, id); !read) return read.error();
+  id.value.mark_from_file();
   std::construct_at(&into.payment, id);
   if (auto read = parse_kind(text.payment_kind, into.terms.kind); !read) return read.error();
   if (auto read = service::parse_fields(text, into); !read) return read.error();

@@ -2,9 +2,9 @@
 #include <algorithm>
 
 #include "base/hash.h"
+#include "book/ids/file_payment_ids.h"
 #include "files/formats/pain.h"
 #include "files/formats/remittance.h"
-#include "service/history/file_payment_ids.h"
 
 namespace casbook::files {
 
@@ -41,7 +41,7 @@ Result<std::string> TransferKeys::take(std::string_view message_id, std::string_
   const uint64_t count = before->value_or(SpoolMap::Value{})[0];
   if (auto put = counts_.put(whole, {count + 1}); !put) return put.error();
   // The second word is never 0, or the first would be read as a time.
-  return std::to_string(service::tag_of_file(message_id)) + "_" +
+  return std::to_string(book::tag_of_file(message_id)) + "_" +
          std::to_string(base::hash_bytes(own.data(), own.size(), count) | 1);
 }
 
@@ -62,7 +62,7 @@ Result<void> add_key_fields(const FileHeader& header, TransferKeys& keys, CsvRec
   const std::string_view own = row.fields.back();
   Result<std::string> key = std::string();
   const auto id = PaymentId::parse(text.payment_id);
-  if (const auto message_id = id ? service::find_file_in_id(*id) : std::nullopt)
+  if (const auto message_id = id ? book::find_file_in_id(*id) : std::nullopt)
     key = keys.take(*message_id, own == text.payment_id ? "" : own, text);
   if (!key) return key.error();
   row.fields.insert(row.fields.end(), {"", "", *key});

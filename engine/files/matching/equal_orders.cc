@@ -6,12 +6,12 @@
 
 #include "base/clock.h"
 #include "base/quote.h"
+#include "book/ids/file_payment_ids.h"
 #include "book/ids/retry_id.h"
 #include "files/formats/remittance.h"
 #include "files/plan/id_uses.h"
 #include "files/plan/money_keys.h"
 #include "files/record/file_records.h"
-#include "service/history/file_payment_ids.h"
 #include "support/time_text.h"
 
 namespace casbook::files {
@@ -253,11 +253,11 @@ class EqualOrderFinder {
       const client::PaymentView& payment = details.view;
       const auto id = PaymentId::parse(payment.id);
       if (!id || payment.postings.size() != 2) return true;
-      std::string file = service::find_file_in_id(*id).value_or("");
+      std::string file = book::find_file_in_id(*id).value_or("");
       const auto is_own = [&](const FileEntry* own) {
-        return own->tag == payment.user_data[0] || own->tag == service::tag_of_file(file);
+        return own->tag == payment.user_data[0] || own->tag == book::tag_of_file(file);
       };
-      if ((file.empty() && !service::may_be_hashed_id(*id)) ||
+      if ((file.empty() && !book::may_be_hashed_id(*id)) ||
           std::ranges::any_of(search_.files, is_own))
         return true;
       const client::PostingView& credit = payment.postings[1];

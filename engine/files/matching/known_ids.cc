@@ -4,12 +4,18 @@
 
 #include "book/accounts/payment_record.h"
 #include "book/accounts/slot_check.h"
+#include "book/ids/id_form.h"
 
 namespace casbook::files {
 namespace {
 
-KnownId make_known_id(const PaymentId& id, const service::StoredAnswer& answer) {
-  return {id, answer.content, answer.position, answer.time_ms,
+KnownId make_known_id(const PaymentId& id, std::optional<book::ShortTag> file_tag,
+                      const service::StoredAnswer& answer) {
+  return {id,
+          file_tag,
+          answer.content,
+          answer.position,
+          answer.time_ms,
           answer.executed || answer.refusal == Code::outcome_unknown};
 }
 
@@ -20,7 +26,7 @@ void KnownIds::prefetch(std::span<const PaymentId> ids) {
   if (!answers) failure_ = answers.error();
   for (size_t i = 0; answers && i < ids.size(); ++i) {
     std::optional<KnownId>& known = looked_up_[ids[i].value.canonical().text()];
-    if (const auto& answer = (*answers)[i]) known = make_known_id(ids[i], *answer);
+    if (const auto& answer = (*answers)[i]) known = make_known_id(ids[i], {}, *answer);
   }
 }
 
@@ -46,27 +52,43 @@ std::vector<uint64_t> KnownIds::hash_contents(const Payment& payment) const {
   return {content.hash(), book::placed_content(core->store, core->tables, payment)};
 }
 
-Result<std::vector<KnownId>> KnownIds::scan(std::span<const std::string> heads,
-                                            std::span<const uint64_t> contents) {
+std::unordered_map<uint64_t, PaymentId> KnownIds::index_digests(std::vector<PaymentId> ids) const {
+  for (const auto& [key, known] : looked_up_)
+    if (known) ids.push_back(known->id);
+  std::unordered_map<uint64_t, PaymentId> by_digest;
+  for (const PaymentId& id : ids) {
+    book::IdForm form{};
+    form.take(id.value);
+    if (form.kind == book::kDigestKind) by_digest.emplace(form.words[0], id);
+  }
+  return by_digest;
+}
+
+Result<std::vector<KnownId>> KnownIds::scan(
+    std::span<const book::ShortTag> tags, std::span<const uint64_t> contents,
+    const std::function<std::vector<PaymentId>()>& list_likely_ids) {
   if (!failure_) return failure_.error();
   std::map<std::pair<Position, std::string>, KnownId> found;
   for (const auto& [key, known] : looked_up_)
     if (known) found.try_emplace({known->position, key}, *known);
-  const auto add = [&](const std::pair<std::string, service::StoredAnswer>& item) {
-    if (const auto id = PaymentId::parse(item.first))
-      found.try_emplace({item.second.position, id->value.canonical().text()},
-                        make_known_id(*id, item.second));
+  std::optional<std::unordered_map<uint64_t, PaymentId>> likely;
+  const auto add = [&](const service::ScannedId& item) {
+    if (item.id.empty() && !likely) likely = index_digests(list_likely_ids());
+    const auto parsed = PaymentId::parse(item.id);
+    const PaymentId id = item.id.empty() ? (*likely)[item.digest] : parsed ? *parsed : PaymentId{};
+    const KnownId known = make_known_id(id, item.file_tag, item.answer);
+    found.try_emplace({known.position, known.has_text() ? id.value.canonical().text()
+                                                        : '\0' + std::to_string(item.digest)},
+                      known);
     return true;
   };
   // Each of the two lists gets half of a request.
-  const size_t heads_max = book_.count_in_request(2 * (kAccountIdBytesMax + 1));
-  const size_t contents_max = book_.count_in_request(2 * (sizeof(uint32_t) + 1));
-  while (!heads.empty() || !contents.empty()) {
+  const size_t count_max = book_.count_in_request(2 * (sizeof(uint32_t) + 1));
+  while (!tags.empty() || !contents.empty()) {
     service::ScanIds request;
-    for (; !heads.empty() && request.heads.size() < heads_max; heads = heads.subspan(1))
-      request.heads.push_back(heads.front());
-    for (; !contents.empty() && request.contents.size() < contents_max;
-         contents = contents.subspan(1))
+    for (; !tags.empty() && request.file_tags.size() < count_max; tags = tags.subspan(1))
+      request.file_tags.push_back(tags.front());
+    for (; !contents.empty() && request.contents.size() < count_max; contents = contents.subspan(1))
       request.contents.push_back(static_cast<uint32_t>(contents.front()));
     if (auto read = book_.read_items(request, add); !read) return read.error();
   }

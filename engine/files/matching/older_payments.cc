@@ -6,6 +6,7 @@
 
 #include "base/error.h"
 #include "base/quote.h"
+#include "book/ids/file_payment_ids.h"
 #include "book/ids/retry_id.h"
 #include "files/formats/pain.h"
 #include "files/formats/remittance.h"
@@ -13,7 +14,6 @@
 #include "files/plan/account_names.h"
 #include "files/plan/batch_ids.h"
 #include "files/plan/due_rows.h"
-#include "service/history/file_payment_ids.h"
 #include "service/queries/payment_details.h"
 
 namespace casbook::files {
@@ -33,7 +33,8 @@ class OlderMatcher {
       if (!try_match(answer) && answer.is_executed) left.push_back(answer);
     if (auto sound = header_.is_of_rejects ? reject_changed(left) : expect_none_left(left); !sound)
       return sound.error();
-    if (history_ || paid_rows_.size() == input_.orders.size()) return std::move(found_);
+    const bool is_all_paid = paid_rows_.size() == input_.orders.size() && !may_lack_paid_order_;
+    if (history_ || is_all_paid) return std::move(found_);
     return base::error_of(
         history_.error().code,
         (history_.error().detail.empty() ? "the history has a gap" : history_.error().detail) +
@@ -41,7 +42,8 @@ class OlderMatcher {
             "run paid nothing. Apply the file where the whole history can be read, or " +
             (header_.is_of_rejects
                  ? "apply the latest version of the pain.001 instead"
-                 : "put the transfers that you know to be unpaid into a message with a new MsgId"));
+                 : "put the transfers that you know to be unpaid into a file with a new " +
+                       std::string(is_batch() ? "batch name" : "MsgId")));
   }
 
  private:
@@ -74,7 +76,8 @@ class OlderMatcher {
     if (!id) return;
     rows_by_id_.emplace(key_of(*id), index);
     if (is_batch()) return;
-    if (const auto name = service::find_file_in_id(*id)) names_.insert(*name);
+    if (const auto name = book::find_file_in_id(*id))
+      tags_.insert(book::shorten_tag(book::tag_of_file(*name)));
     if (const auto payment = make_payment(row))
       credits_.emplace(payment->postings()[1].account.index, payment->postings()[1].amount);
     own_ids_.push_back(*id);
@@ -101,22 +104,40 @@ class OlderMatcher {
     return {};
   }
 
-  // A hashed ID does not show its message. So this tries the IDs of the file's batches, and
-  // continues past the end of each, where an earlier version may have had more transfers.
+  // A hashed ID does not show its message. So this tries the IDs of the file's batches.
   Result<void> probe_transfer_ids() {
     ids_.prefetch(own_ids_);  // A scan then includes them.
     std::vector<PaymentId> ids;
     if (header_.is_of_rejects)
-      std::ranges::copy_if(own_ids_, std::back_inserter(ids), service::may_be_hashed_id);
+      std::ranges::copy_if(own_ids_, std::back_inserter(ids), book::may_be_hashed_id);
+    visit_transfer_ids([&](const PaymentId& id, bool is_in_file) {
+      if (is_in_file || book::may_be_hashed_id(id)) ids.push_back(id);
+    });
+    return note_as_own(ids);
+  }
+
+  // It continues past the end of each batch, where an earlier version may have had more transfers.
+  void visit_transfer_ids(const auto& visit) const {
     const std::vector<PainBatch>& batches = search_.plan.form.batches;
     for (const PainBatch& batch : batches) {
       const uint64_t last = batch.transfers + std::max<uint64_t>(8, 20'000 / batches.size());
       for (uint64_t number = 1; number <= last && batch.message_id == input_.entry.name; ++number)
-        if (const PaymentId id = *PaymentId::parse(make_transfer_id(batch, number));
-            number <= batch.transfers || service::may_be_hashed_id(id))
-          ids.push_back(id);
+        visit(*PaymentId::parse(make_transfer_id(batch, number)), number <= batch.transfers);
     }
-    return note_as_own(ids);
+  }
+
+  // Returns the IDs that a version of this file can have used, as far as they can be guessed.
+  std::vector<PaymentId> list_likely_ids() const {
+    std::vector<PaymentId> ids;
+    const auto add = [&ids](const PaymentId& id, bool = false) {
+      ids.push_back(id);
+      ids.push_back(book::make_retry_id(id));
+    };
+    visit_transfer_ids(add);
+    for (const std::string& text : std::views::keys(rows_by_id_)) add(*PaymentId::parse(text));
+    for (const std::string& text : search_.recorded_ids)
+      if (const auto id = PaymentId::parse(text)) add(*id);
+    return ids;
   }
 
   // A payment from a rejects file may have any ID. Only its record shows its message.
@@ -124,8 +145,8 @@ class OlderMatcher {
     const uint64_t tag = input_.entry.tag;
     Position from = own_positions_.empty() ? Position{} : *own_positions_.begin();
     // The hashed IDs of a rejects file lead to no other payment of its message.
-    for (const uint64_t wanted :
-         {tag, header_.is_of_rejects && names_.empty() ? service::kAnyFile : tag})
+    for (const book::ShortTag wanted :
+         {short_tag_, header_.is_of_rejects && tags_.empty() ? service::kAnyFile : short_tag_})
       if (const auto first = search_.older.tags.find(wanted);
           first != search_.older.tags.end() && (from == Position{} || first->second < from.lsn()))
         from = Position::of(1, first->second);
@@ -149,23 +170,37 @@ class OlderMatcher {
   }
 
   bool is_of_file(const KnownId& known) const {
-    const auto name = service::find_file_in_id(known.id);
+    const auto name = book::find_file_in_id(known.id);
+    const bool names_file =
+        name ? book::tag_of_file(*name) == input_.entry.tag : known.file_tag == short_tag_;
     const auto form = forms_.find(known.content);
     return own_positions_.contains(known.position) ||
-           (form != forms_.end() && !form->second.omits_key) ||
-           (name && service::tag_of_file(*name) == input_.entry.tag);
+           (form != forms_.end() && !form->second.omits_key) || names_file;
+  }
+
+  // No row can be matched with an answer whose ID is not known. A rejects file lacks most orders of
+  // its message anyway, but any other file must have each paid one.
+  void note_unnamed(const KnownId& known) {
+    if (history_)
+      history_ = base::error_of(Code::past_missing, "the history lacks the record at position " +
+                                                        std::to_string(known.position.value));
+    may_lack_paid_order_ |= known.is_executed && !header_.is_of_rejects;
   }
 
   Result<void> collect_answers() {
     if (auto probed = probe_transfer_ids(); !probed) return probed;
     if (!is_batch()) read_tagged_payments();
-    if (!header_.is_of_rejects)
-      names_.insert(is_batch() ? prefix_of_batch(input_.entry.name) : input_.entry.name);
-    const auto scanned =
-        ids_.scan(std::ranges::to<std::vector>(names_),
-                  std::ranges::to<std::vector<uint64_t>>(std::views::keys(forms_)));
+    if (!header_.is_of_rejects) tags_.insert(short_tag_);
+    const auto scanned = ids_.scan(std::ranges::to<std::vector>(tags_),
+                                   std::ranges::to<std::vector<uint64_t>>(std::views::keys(forms_)),
+                                   [this] { return list_likely_ids(); });
     if (!scanned) return scanned.error();
     for (const KnownId& known : *scanned) {
+      if (!known.has_text()) {
+        // The hashed ID of a batch row's retry follows only from the text of its refusal.
+        if (is_of_file(known) && (known.is_executed || is_batch())) note_unnamed(known);
+        continue;
+      }
       const bool may_be_twin =
           known.position.lsn() < search_.older.end_lsn && forms_.contains(known.content);
       if ((may_be_twin || is_of_file(known)) && !search_.recorded_ids.contains(key_of(known.id)))
@@ -247,7 +282,7 @@ class OlderMatcher {
       if (search_.is_new_message) continue;
       // A payment without a key may be of this message or of another.
       const auto twin = find_form(answer, [&](const PlannedRow& row) {
-        return service::may_be_hashed_id(answer.id) ||
+        return book::may_be_hashed_id(answer.id) ||
                key_of(row.names.end_to_end) == key_of(answer.id);
       });
       if (twin)
@@ -293,13 +328,14 @@ class OlderMatcher {
   const OlderSearch& search_;
   RecordedFile& input_;
   const FileHeader& header_;
+  const book::ShortTag short_tag_ = book::shorten_tag(input_.entry.tag);
   KnownIds ids_;
 
   // These describe the rows.
   std::multimap<uint64_t, Form> forms_;  // by content hash
   std::unordered_map<std::string, size_t> rows_by_id_;
   std::vector<PaymentId> own_ids_;
-  std::set<std::string> names_;
+  std::set<book::ShortTag> tags_;  // of the files that their IDs name
   std::set<std::pair<uint32_t, Amount>> credits_;
 
   // These describe the book.
@@ -307,6 +343,7 @@ class OlderMatcher {
   std::map<Position, std::vector<std::string>> traits_;
   std::vector<KnownId> answers_;  // the executed ones first
   Result<void> history_;
+  bool may_lack_paid_order_ = false;
 
   std::vector<Order> found_;
   std::unordered_set<size_t> matched_;

@@ -10,7 +10,7 @@
 #include "base/hash.h"
 #include "base/quote.h"
 #include "base/shell_word.h"
-#include "service/history/file_payment_ids.h"
+#include "book/ids/file_payment_ids.h"
 
 namespace casbook::files {
 
@@ -98,7 +98,7 @@ bool has_batch_ids(const FileHeader& header) {
 }
 
 uint64_t tag_of_batch(std::string_view batch) {
-  return service::tag_of_file(prefix_of_batch(batch) + "/");
+  return book::tag_of_file(prefix_of_batch(batch) + "/");
 }
 
 std::string prefix_of_batch(std::string_view batch) {

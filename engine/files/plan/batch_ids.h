@@ -35,7 +35,7 @@ class BatchIds {
 
 // Returns whether the file is read with --batch, or has the rejects of such a file.
 bool has_batch_ids(const FileHeader& header);
-// These return BATCH, and its service::tag_of_file().
+// These return BATCH, and its book::tag_of_file().
 std::string prefix_of_batch(std::string_view batch);
 uint64_t tag_of_batch(std::string_view batch);
 

@@ -9,7 +9,7 @@
 #include "base/hash.h"
 #include "base/quote.h"
 #include "book/accounts/slot_table.h"
-#include "service/history/file_payment_ids.h"
+#include "book/ids/file_payment_ids.h"
 
 namespace casbook::files {
 
@@ -46,7 +46,7 @@ bool is_sharded(const client::CommandBook& book) {
 }
 
 uint64_t tag_of_table(std::string_view name) {
-  return service::tag_of_file(std::string(1, '\0').append(name));
+  return book::tag_of_file(std::string(1, '\0').append(name));
 }
 
 Error refuse_superseded(const std::string& name, uint64_t version, const char* remedy) {
@@ -363,7 +363,12 @@ Result<OlderFiles> FileRecords::find_older_files(bool must_scan) {
     if (!*bytes) continue;
     older = {{}, (*links)[i].lsn};
     Unpacker read{**bytes};
-    while (read.is_sound && !read.rest.empty()) read(older.tags[read.take_number()]);
+    while (read.is_sound && !read.rest.empty()) {
+      // Releases up to 0.5 stored whole tags.
+      const book::ShortTag tag = book::shorten_tag(read.take_number());
+      uint64_t& first_lsn = older.tags.try_emplace(tag, UINT64_MAX).first->second;
+      first_lsn = std::min(first_lsn, read.take_number());
+    }
     older.is_stored = read.is_sound;
   }
   if (older.is_stored && !must_scan) return older;
@@ -374,7 +379,7 @@ Result<OlderFiles> FileRecords::find_older_files(bool must_scan) {
 Result<void> FileRecords::store_older_files(const OlderFiles& older) {
   if (older.is_stored) return {};
   std::string bytes;
-  for (const auto& [tag, lsn] : older.tags) Packer{bytes}(tag, lsn);
+  for (const auto& [tag, lsn] : older.tags) Packer{bytes}(uint64_t{tag}, lsn);
   const auto blob = write_blob(bytes);
   const auto written = blob ? write_link(book::kOlderFilesSeries, {}, {*blob}) : blob.error();
   return written ? Result<void>() : written.error();

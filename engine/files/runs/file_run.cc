@@ -6,6 +6,7 @@
 #include "base/error.h"
 #include "base/quote.h"
 #include "base/random_word.h"
+#include "book/ids/file_payment_ids.h"
 #include "files/formats/pain.h"
 #include "files/matching/equal_orders.h"
 #include "files/matching/lost_ids.h"
@@ -17,7 +18,6 @@
 #include "files/reports/status_report.h"
 #include "files/runs/order_states.h"
 #include "files/runs/table_corrections.h"
-#include "service/history/file_payment_ids.h"
 
 namespace casbook::files {
 
@@ -26,7 +26,7 @@ namespace {
 // Returns the message or batch that a row belongs to. Its tag is 0 if the row names none.
 FileEntry identify_file(const FileHeader& header, const PlannedRow& row) {
   if (!row.names.message.empty())
-    return {FileKind::message, service::tag_of_file(row.names.message), row.names.message};
+    return {FileKind::message, book::tag_of_file(row.names.message), row.names.message};
   if (const std::string_view batch = header.find_cell(kBatchColumn, row.fields); !batch.empty())
     return {FileKind::batch, tag_of_batch(batch), std::string(batch)};
   const std::string_view key = trim_blanks(header.find_cell(kTransferKeyColumn, row.fields));
@@ -318,8 +318,9 @@ Result<void> FileRun::compare_orders(client::CommandBook& book,
                                                ? "a sharded book keeps no record of files"
                                                : "this user cannot use the record of files") +
                                ", so another version or export of these orders may have been paid");
-  const bool has_other_files = std::ranges::any_of(
-      older_.tags, [&](const auto& file) { return !tags.contains(file.first); });
+  const bool has_other_files = std::ranges::any_of(older_.tags, [&](const auto& file) {
+    return !std::ranges::contains(tags, file.first, book::shorten_tag);
+  });
   if (!is_recorded_ && (is_unchecked_ || is_sharded(book) || !has_other_files)) return {};
   EqualOrderSearch search{.keys = money_keys_, .repeated = repeated, .has_record = is_recorded_};
   for (const Part& part : parts_) search.files.push_back(&part.input.entry);

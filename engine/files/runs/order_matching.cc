@@ -3,13 +3,13 @@
 #include <set>
 #include "base/error.h"
 #include "base/quote.h"
+#include "book/ids/file_payment_ids.h"
 #include "book/ids/retry_id.h"
 #include "files/formats/pain.h"
 #include "files/matching/known_ids.h"
 #include "files/matching/lost_ids.h"
 #include "files/matching/older_payments.h"
 #include "files/runs/table_corrections.h"
-#include "service/history/file_payment_ids.h"
 
 namespace casbook::files {
 
@@ -152,7 +152,8 @@ class OrderMatcher {
     const bool may_be_any =
         input_.entry.kind == FileKind::message && older.tags.contains(service::kAnyFile);
     const bool may_have_some =
-        may_be_unrecorded || (is_new && (may_be_any || older.tags.contains(input_.entry.tag)));
+        may_be_unrecorded ||
+        (is_new && (may_be_any || older.tags.contains(book::shorten_tag(input_.entry.tag))));
     const auto is_used = [&](const auto& sign) {
       const uint64_t lsn = find_lsn(sign.first);
       if (lsn == 0 || lsn >= sign.second) return false;

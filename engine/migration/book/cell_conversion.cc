@@ -97,7 +97,7 @@ Result<void> convert_cells(const commit::Store& from, const commit::Store& to, P
   for (const book::SpillWords& words : entries) {
     const book::SpillEntry entry(words.data());
     if (!entry.is_id()) continue;
-    const uint64_t answer = book::pack_answer(entry.time_ms(), entry.code(), entry.form(), 0);
+    const uint64_t answer = book::pack_answer(entry.time_ms(), entry.code(), entry.form());
     if (auto entered = ids.enter({entry.form(), answer, entry.content(), entry.position()});
         !entered)
       return entered;

@@ -61,42 +61,51 @@ bool is_refusal_of_paid(const SpillEntry& entry, const SpillEntry& paid) {
   return book::is_refused_id(entry) && book::is_paid_id(paid) && paid.form().is_same(entry.form());
 }
 
-// Removes copies and superseded refusals from entries that have one hash.
-void keep_distinct(std::vector<SpillWords>& group) {
+// Removes copies from entries that have one hash. If the book may have reused IDs, it also removes
+// the refusals of one that was paid.
+void keep_distinct(std::vector<SpillWords>& group, bool may_have_reused) {
   for (size_t i = group.size(); i-- > 0;) {
     const SpillEntry entry(group[i].data());
     const auto supersedes = [&](const SpillWords& words) {
       const SpillEntry other(words.data());
       return &words != &group[i] &&
-             (is_same_entry(entry, other) || is_refusal_of_paid(entry, other));
+             (is_same_entry(entry, other) || (may_have_reused && is_refusal_of_paid(entry, other)));
     };
     if (std::ranges::any_of(group, supersedes))
       group.erase(group.begin() + static_cast<ptrdiff_t>(i));
   }
 }
 
-// Sorts any number of entries into one run, through pieces on disk.
+// Merges the former runs and any number of other entries into one run. Those are sorted in pieces
+// on disk.
 class RunSorter {
  public:
-  RunSorter(const commit::Store& store, journal::Storage& pieces, Position last)
-      : store_(store), pieces_(pieces), last_(last) {}
+  RunSorter(const commit::Store& store, journal::Storage& pieces, Position last,
+            bool may_have_reused)
+      : store_(store), pieces_(pieces), last_(last), may_have_reused_(may_have_reused) {}
 
   Result<void> add(const SpillEntry& entry) {
-    SpillWords words = respell(entry);
-    // The converted buckets send a lookup to the runs only for dates up to the conversion.
-    if (entry.is_id() && entry.form().own_time_ms() > recent_ms_)
-      words[0] |= SpillEntry::kFilteredBit;
-    builder_.add(SpillEntry(words.data()));
+    builder_.add(SpillEntry(respell(entry).data()));
     return builder_.size() < kSortedEntriesMax ? Result<void>() : write_piece();
+  }
+
+  // Only the entries that get another spelling, and with it another hash, have to be sorted again.
+  Result<void> add_run(book::RunReader run) {
+    Result<void> added;
+    const auto scanned = run.scan([&](const SpillEntry& entry) {
+      if (added && has_former_spelling(entry)) added = add(entry);
+    });
+    inputs_.push_back(std::move(run));
+    return scanned ? added : scanned;
   }
 
   Result<void> finish(journal::Storage& runs, int64_t forgotten_ms) {
     if (auto written = write_piece(); !written) return written;
     const uint64_t incarnation = log::Ancestry(store_).incarnation_of(last_);
     spill::IdRunWriter writer(runs, "convert", {{0, last_.value}, hash_seed_, incarnation});
-    if (auto merged = merge_pieces(writer); !merged) return merged;
+    if (auto merged = merge_inputs(writer); !merged) return merged;
     book::NumberRanges numbers;
-    for (const book::RunReader& piece : written_) numbers.add(piece.header().numbers);
+    for (const book::RunReader& input : inputs_) numbers.add(input.header().numbers);
     const auto finished = writer.finish(numbers, forgotten_ms);
     return finished ? Result<void>() : finished.error();
   }
@@ -104,25 +113,29 @@ class RunSorter {
  private:
   // The pieces overlap, so their ranges differ only in order to give them names.
   Result<void> write_piece() {
-    const book::SpillRange range{0, last_.value + written_.size()};
+    const book::SpillRange range{0, last_.value + inputs_.size()};
     if (auto written = builder_.write(pieces_, "piece", range, -1); !written) return written;
     auto piece = book::RunReader::open(pieces_.describe(), range);
     if (!piece) return piece.error();
-    written_.push_back(std::move(*piece));
+    inputs_.push_back(std::move(*piece));
     return {};
   }
 
-  Result<void> merge_pieces(spill::IdRunWriter& writer) const {
-    spill::MergedRuns pieces(written_);
-    if (auto opened = pieces.open(); !opened) return opened;
+  Result<void> merge_inputs(spill::IdRunWriter& writer) const {
+    spill::MergedRuns inputs(inputs_);
+    if (auto opened = inputs.open(); !opened) return opened;
     std::vector<SpillWords> group;
     const auto keep = [&](const SpillEntry& entry) {
+      if (has_former_spelling(entry)) return;
       std::ranges::copy(entry.words(), group.emplace_back().begin());
+      // The converted buckets send a lookup to the runs only for dates up to the conversion.
+      if (entry.is_id() && entry.form().own_time_ms() > recent_ms_)
+        group.back()[0] |= SpillEntry::kFilteredBit;
     };
-    for (; !pieces.is_done(); group.clear()) {
-      const uint64_t hash = pieces.next_hash();
-      if (auto taken = pieces.take(hash, keep); !taken) return taken;
-      keep_distinct(group);
+    for (; !inputs.is_done(); group.clear()) {
+      const uint64_t hash = inputs.next_hash();
+      if (auto taken = inputs.take(hash, keep); !taken) return taken;
+      keep_distinct(group, may_have_reused_);
       for (const SpillWords& words : group)
         if (auto added = writer.add(SpillEntry(words.data()), hash); !added) return added;
     }
@@ -132,10 +145,11 @@ class RunSorter {
   const commit::Store& store_;
   journal::Storage& pieces_;
   const Position last_;
+  const bool may_have_reused_;
   const uint64_t hash_seed_ = store_.mapping().geometry().hash_seed;
   const int64_t recent_ms_ = book::Age(store_, book::Tables(store_)).ticked_date_ms();
   spill::RunBuilder builder_{store_, {}};
-  std::vector<book::RunReader> written_;
+  std::vector<book::RunReader> inputs_;
 };
 
 // The former book and its history.
@@ -159,14 +173,17 @@ class IdRecall {
 
   uint64_t estimate_bytes() const {
     const uint64_t cells = core_.ids.fill().entries_used + core_.tables.hold_cells();
-    if (!needs_history()) return cells * kLongEntryBytes;
-    // A piece and the run have each ID, and the pieces have most of them twice.
-    return (cells + 3 * timeline_.end().lsn()) * kLongEntryBytes;
+    uint64_t run_bytes = 0;
+    if (const auto chain = spill::open_chain(runs_path_))
+      for (const book::RunReader& run : chain->runs) run_bytes += run.header().file_bytes();
+    // A piece and the new run have each ID. With the history, the pieces have most of them twice.
+    if (!needs_history()) return 2 * (run_bytes + cells * kLongEntryBytes);
+    return std::max(2 * run_bytes, 3 * timeline_.end().lsn() * kLongEntryBytes) +
+           cells * kLongEntryBytes;
   }
 
   Result<void> write_runs(Position last) {
     if (auto fits = expect_disk_room(directory_, estimate_bytes()); !fits) return fits;
-    if (!needs_history()) return spill::write_tables_up_to(core_.store, runs_path_, last.value);
     auto journal = journal::DirectoryStorage::at(directory_);
     (void)!journal.remove_directory(kPiecesName);  // of an earlier attempt
     auto written = rewrite_runs(last);
@@ -177,8 +194,22 @@ class IdRecall {
   bool needs_history() const { return was_lengthened_ || may_have_reused_ids(core_.store); }
 
  private:
-  // A restore can leave gaps, which a daemon would repair in the same two ways.
+  Result<void> set_damaged_runs_aside() const {
+    const auto chain = spill::open_chain(runs_path_);
+    if (!chain) return chain.error();
+    for (const book::RunReader& run : chain->runs) {
+      const auto scanned = run.scan([](const SpillEntry&) {});
+      if (scanned || scanned.error().code != Code::damaged) continue;
+      const std::string name = run.range().name();
+      auto renamed = journal::DirectoryStorage::at(runs_path_).rename(name, name + ".damaged");
+      if (!renamed) return renamed;
+    }
+    return {};
+  }
+
+  // Damage and restores leave gaps, which a daemon would repair in the same two ways.
   Result<spill::OpenChain> open_whole_chain() {
+    if (auto checked = set_damaged_runs_aside(); !checked) return checked.error();
     const auto never = [] { return false; };
     const uint64_t spilled = book::read_spill_state(core_.store, core_.tables).spilled;
     for (const bool is_from_records : {false, true}) {
@@ -195,20 +226,15 @@ class IdRecall {
   }
 
   // Returns the latest date of an ID that the runs and the table have lost.
-  Result<int64_t> recall_runs_and_tables(const TakeEntry& take) {
-    const auto chain = open_whole_chain();
+  Result<int64_t> recall_runs_and_tables(RunSorter& sorter) {
+    auto chain = open_whole_chain();
     if (!chain) return chain.error();
     int64_t forgotten_ms = -1;
-    for (const book::RunReader& run : chain->runs) {
+    for (book::RunReader& run : chain->runs) {
       forgotten_ms = std::max(forgotten_ms, run.header().forgotten_ms);
-      Result<void> taken;
-      const auto scanned = run.scan([&](const SpillEntry& entry) {
-        if (taken) taken = take(entry);
-      });
-      if (!scanned) return scanned.error();
-      if (!taken) return taken.error();
+      if (auto added = sorter.add_run(std::move(run)); !added) return added.error();
     }
-    const auto gone_ms = recall_tables(core_, take);
+    const auto gone_ms = recall_tables(core_, std::bind_front(&RunSorter::add, &sorter));
     if (!gone_ms) return gone_ms.error();
     const bool has_spilled = book::read_spill_state(core_.store, core_.tables).spilled != 0;
     return has_spilled ? forgotten_ms : *gone_ms;
@@ -224,16 +250,18 @@ class IdRecall {
   Result<void> rewrite_runs(Position last) {
     const auto pieces = journal::DirectoryStorage::open(directory_ + "/" + kPiecesName);
     if (!pieces) return pieces.error();
-    RunSorter sorter(core_.store, **pieces, last);
+    RunSorter sorter(core_.store, **pieces, last, needs_history());
     const auto add = std::bind_front(&RunSorter::add, &sorter);
-    const auto forgotten_ms = recall_runs_and_tables(add);
+    const auto forgotten_ms = recall_runs_and_tables(sorter);
     if (!forgotten_ms) return forgotten_ms.error();
-    if (auto recalled = recall_history(timeline_, add); !recalled) return recalled;
+    if (needs_history())
+      if (auto recalled = recall_history(timeline_, add); !recalled) return recalled;
     const auto runs = journal::DirectoryStorage::open(runs_path_);
     if (!runs) return runs.error();
     if (auto written = sorter.finish(**runs, find_last_lost_date(*forgotten_ms)); !written)
       return written;
-    // The spare runs lack what was recalled. The daemon copies them again.
+    // The spare runs have the former spellings, and lack what was recalled.
+    // The daemon copies them again.
     auto archive = journal::DirectoryStorage::at(history::archive_path(directory_));
     return archive.has("ids") ? archive.remove_directory("ids") : Result<void>();
   }
@@ -262,7 +290,7 @@ Result<std::vector<SpillWords>> recall_ids(const std::shared_ptr<api::Core>& for
   if (auto recalled = recall_history(timeline, add); !recalled) return recalled.error();
   std::vector<SpillWords> entries;
   for (auto& [hash, group] : groups) {
-    keep_distinct(group);
+    keep_distinct(group, true);
     for (const SpillWords& words : group) {
       const SpillEntry entry(words.data());
       const auto is_later_use = [&](const SpillWords& later) {

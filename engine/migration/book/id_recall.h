@@ -14,10 +14,11 @@ namespace casbook::migration {
 // Returns the entries of a book without a journal, with only the newest one for each ID.
 Result<std::vector<book::SpillWords>> recall_ids(const std::shared_ptr<api::Core>& former);
 
-// Makes the journal's ID runs cover everything up to `last`, the end of the book. A book that has
-// never had a finite window needs only one more run. Any other one has its whole history read.
+// Replaces the journal's ID runs by one that covers everything up to `last`, the end of the book.
+// A book that has ever had a finite window also has its whole history read.
 //
-// A crash leaves the former runs, perhaps beside one that covers them. Any release can use both.
+// A crash leaves the former runs, perhaps beside one that covers them. An earlier release refuses
+// that one if it has a digest.
 // Errors: no_space, with the bytes needed; damaged; those of the history and of the disk.
 Result<void> write_converted_runs(const std::shared_ptr<api::Core>& former, Position last);
 // Returns whether only the history may have some of the IDs.

@@ -1,5 +1,6 @@
 // Release 0.1 stored a payment ID as it was written, with its blanks, its case and its braces.
-// Releases 0.2 to 0.5 stored such an ID twice, in that spelling and in the canonical one.
+// Releases 0.2 to 0.5 stored such an ID twice, in that spelling and in the canonical one. All of
+// them stored up to 40 bytes of a text, in two entries, where a converted book has its digest.
 #pragma once
 
 #include <algorithm>
@@ -10,7 +11,8 @@ namespace casbook::migration {
 
 inline book::IdForm find_canonical_form(const book::IdForm& stored) {
   if (stored.kind != book::kTextKind) return stored;
-  const ExternalId id = ExternalId::of_words(ExternalId::Kind::text, stored.bytes, stored.words);
+  ExternalId id = ExternalId::of_words(ExternalId::Kind::text, stored.bytes, stored.words);
+  id.mark_from_file();  // No release has noted which IDs are.
   book::IdForm form = stored;
   if (id.kind() == ExternalId::Kind::text) form.take(id);
   return form;

@@ -2,7 +2,6 @@
 
 #include "api/plan.h"
 #include "base/error.h"
-#include "book/ids/table_fill.h"
 #include "commit/executor.h"
 #include "history/timeline.h"
 #include "maintenance/rebuild/next_file.h"
@@ -17,10 +16,7 @@ namespace {
 // The table gets room for the IDs that had expired too.
 daemon::NewLimits plan_limits(const arena::Geometry& geometry,
                               std::span<const book::SpillWords> ids) {
-  uint64_t weight = 0;
-  for (const book::SpillWords& words : ids)
-    weight += book::SpillEntry(words.data()).form().is_long() ? book::kLongIdWeight : 1;
-  return {.payments = std::max(geometry.payments, weight)};
+  return {.payments = std::max<uint64_t>(geometry.payments, ids.size())};
 }
 
 // A payment takes more room as a copy than it did before, so the floor may rise meanwhile.

@@ -11,8 +11,6 @@ namespace casbook::cli {
 
 // "/dev/shm/casbook.shop, 79 MiB"
 std::string size_text(const BookStatus& status);
-// "100000 in 24h, 1.16 per second, or 20000 with IDs of more than 16 bytes"
-std::string payments_text(const BookStatus& status);
 // The limits of a book that was just made.
 Json limits_of(const BookStatus& status, bool as_json);
 

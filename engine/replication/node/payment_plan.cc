@@ -52,19 +52,14 @@ bool plan_id_entry(const commit::Store& store, const commit::PaymentPlaces& plac
   return has_former_words(run.entry, words.former);
 }
 
-// Precondition: the version of the bucket has been compared.
-bool matches_extension(const commit::Store& store, const commit::PaymentExtension& extension,
-                       const commit::PaymentRun& run) {
+// The short path writes one entry of the bucket. A record from before the conversion may have two.
+bool matches_extension(const commit::Store& store, const commit::PaymentExtension& extension) {
+  if (extension.shape.has_id_rest) return false;
   for (const commit::PaidPosting& posting :
        std::span(extension.further, extension.shape.postings - 2))
     if (!has_balance(store, posting.account, posting.version, posting.before)) return false;
-  if (extension.shape.is_placed &&
-      !has_version(store.cell(store.paid_cells().slot_head), extension.slots_version))
-    return false;
-  return !extension.shape.has_id_rest ||
-         has_former_words(
-             commit::first_word_of_entry(*run.bucket, commit::rest_entry_of(run.words)),
-             extension.former_rest);
+  return !extension.shape.is_placed ||
+         has_version(store.cell(store.paid_cells().slot_head), extension.slots_version);
 }
 
 }  // namespace
@@ -83,9 +78,6 @@ void prefetch_payment(const commit::Store& store, const commit::PaymentImage& pa
   for (const commit::PaidPosting& posting :
        std::span(extension->further, extension->shape.postings - 2))
     base::prefetch_for_write(&store.cell(paid.account(posting.account)));
-  if (extension->shape.has_id_rest)
-    base::prefetch_for_write(
-        commit::first_word_of_entry(bucket, commit::rest_entry_of(payment.words)));
 }
 
 bool plan_payment(const commit::Store& store, const commit::PaymentImage& payment,
@@ -98,7 +90,7 @@ bool plan_payment(const commit::Store& store, const commit::PaymentImage& paymen
   run.words = words;
   if (!plan_accounts(store, places, run) || !plan_id_entry(store, places, extension, run))
     return false;
-  if (extension && !matches_extension(store, *extension, run)) return false;
+  if (extension && !matches_extension(store, *extension)) return false;
   run.lease = nullptr;
   if (places.lease_plus_1 == 0) return true;
   run.lease = &store.cell(paid.lease(places.lease_plus_1 - 1));

@@ -81,10 +81,11 @@ Result<Account> CachedNames::find_account(const Transfer::Leg& leg) {
 [[gnu::flatten]] bool CachedNames::try_resolve(const Transfer& transfer, PaymentRequest& into) {
   for (const Transfer::Leg& leg : transfer.postings) accounts_.prefetch(leg.account);
   if (needs_resolver(transfer) || !check_fields(transfer)) return false;
-  const auto id = ExternalId::parse(transfer.id);
+  auto id = ExternalId::parse(transfer.id);
   const bool keeps_terms =
       transfer.kind == PaymentKind::payment && into.terms.kind == PaymentKind::payment;
   if (!id || (!keeps_terms && !try_resolve_terms(transfer, into.terms))) return false;
+  id->mark_from_file(transfer.is_from_file);
   Payment& payment = *std::construct_at(&into.payment, PaymentId{*id});
   payment.code(transfer.code).user_data(transfer.user_data[0], transfer.user_data[1]);
   payment.reference(transfer.reference);

@@ -1,31 +1,60 @@
 #include "service/history/known_ids.h"
 
+#include <set>
+
 #include "book/accounts/payment_record.h"
 #include "book/accounts/slot_table.h"
+#include "book/ids/file_payment_ids.h"
 #include "book/spill/spill_state.h"
 #include "book/spill/spilled_entries.h"
 #include "history/timeline.h"
 #include "log/log_reader.h"
-#include "service/history/file_payment_ids.h"
 
 namespace casbook::service {
 
-namespace {
-
-// The table keeps a ULID as its 128 bits.
-ExternalId id_of_form(const book::IdForm& form) {
+PaymentId id_of_form(const book::IdForm& form) {
+  if (form.kind == book::kDigestKind) return {};
   if (form.kind != book::kUlidKind)
-    return ExternalId::of_words(static_cast<ExternalId::Kind>(form.kind), form.bytes, form.words);
+    return {ExternalId::of_words(static_cast<ExternalId::Kind>(form.kind), form.bytes, form.words)};
   constexpr std::string_view kUlidDigits = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
   __extension__ using Bits = unsigned __int128;
   Bits bits = Bits{form.words[1]} << 64 | form.words[0];
   std::string text(26, '0');
   for (size_t i = text.size(); i-- > 0; bits >>= 5)
     text[i] = kUlidDigits[static_cast<size_t>(bits & 31)];
-  return *ExternalId::parse(text);
+  return *PaymentId::parse(text);
 }
 
-}  // namespace
+Result<void> name_digests(const std::shared_ptr<api::Core>& core, std::span<ScannedId> items) {
+  const auto take_names = [&](const log::Record& record) {
+    const auto answered = std::ranges::equal_range(
+        items, record.position, {}, [](const ScannedId& item) { return item.answer.position; });
+    for (const PaymentInfo& payment : book::read_payments(core->tables, record)) {
+      book::IdForm form{};
+      form.take(payment.id.value);
+      for (ScannedId& item : answered)
+        if (item.id.empty() && item.digest == form.words[0]) item.id = payment.id.value.text();
+    }
+    return true;
+  };
+  std::set<uint64_t> past_lsns;
+  const auto record = std::make_unique<log::Record>();
+  for (const ScannedId& item : items) {
+    if (!item.id.empty()) continue;
+    if (log::fetch(core->store, item.answer.position.lsn(), *record) == log::Fetch::got)
+      take_names(*record);
+    else
+      past_lsns.insert(item.answer.position.lsn());
+  }
+  if (past_lsns.empty()) return {};
+  history::Timeline timeline(core);
+  if (auto opened = timeline.open(); !opened) return opened;
+  history::Selection wanted;
+  for (const uint64_t lsn : past_lsns)
+    if (timeline.has({lsn, lsn})) wanted.add({lsn, lsn});
+  auto read = timeline.read(std::move(wanted), take_names);
+  return read || read.error().code == Code::past_missing ? Result<void>() : read;
+}
 
 Result<book::PayerSlot> find_slot_of_id(const api::Core& core, const PaymentId& id) {
   const book::SlotHead head = book::SlotTable(core.store).head();
@@ -40,10 +69,11 @@ Result<book::PayerSlot> find_slot_of_id(const api::Core& core, const PaymentId& 
   return slot;
 }
 
-Result<void> scan_ids(const api::Core& core,
-                      const std::function<void(const PaymentId&, const book::IdAnswer&)>& visit) {
+Result<void> scan_ids(
+    const api::Core& core,
+    const std::function<void(const book::IdForm&, const book::IdAnswer&)>& visit) {
   const auto pass_on = [&](const book::SpillEntry& entry) {
-    visit({id_of_form(entry.form())}, book::answer_of(entry));
+    visit(entry.form(), book::answer_of(entry));
   };
   // An id can be both in the table and on disk.
   const uint64_t seed = core.mapping->geometry().hash_seed;
@@ -99,16 +129,17 @@ Result<bool> read_executed(const std::shared_ptr<api::Core>& core, Position from
 Result<FileTags> list_file_tags(const std::shared_ptr<api::Core>& core) {
   constexpr size_t kTagsMax = 16'384;
   FileTags tags;
-  const auto add = [&tags](uint64_t tag, Position position) {
+  const auto add = [&tags](book::ShortTag tag, Position position) {
     if (tags.size() >= kTagsMax && !tags.contains(tag)) tag = kAnyFile;
     uint64_t& first = tags.try_emplace(tag, UINT64_MAX).first->second;
     first = std::min(first, position.lsn());
   };
   std::vector<Position> hashed;
-  const auto scanned = scan_ids(*core, [&](const PaymentId& id, const book::IdAnswer& answer) {
-    if (const auto file = find_file_in_id(id)) add(tag_of_file(*file), {answer.position});
+  const auto scanned = scan_ids(*core, [&](const book::IdForm& form, const book::IdAnswer& answer) {
+    if (const auto tag = form.find_file_tag()) add(*tag, {answer.position});
     const bool may_be_paid = answer.code == 0 || answer.code == book::kCrossing;
-    if (may_be_paid && may_be_hashed_id(id)) hashed.push_back({answer.position});
+    if (may_be_paid && form.kind == book::kUuidKind && book::may_be_hashed_id(id_of_form(form)))
+      hashed.push_back({answer.position});
   });
   if (!scanned) return scanned.error();
   if (hashed.empty()) return tags;
@@ -117,8 +148,8 @@ Result<FileTags> list_file_tags(const std::shared_ptr<api::Core>& core) {
   // What cannot be read counts as a payment of any file.
   (void)!read_executed(core, hashed.front(), [&](const PaymentInfo& payment) {
     if (payment.user_data[1] != 0 && std::ranges::binary_search(hashed, payment.position)) {
-      add(payment.user_data[0], payment.position);
-      keyed += may_be_hashed_id(payment.id);
+      add(book::shorten_tag(payment.user_data[0]), payment.position);
+      keyed += book::may_be_hashed_id(payment.id);
     }
     return payment.position < hashed.back();
   });

@@ -1,7 +1,6 @@
 // Reads what `casbook apply` asks before it pays: payment IDs, and the record of files.
 #include "service/queries/queries.h"
 
-#include <set>
 #include <unordered_set>
 
 #include "api/book_impl.h"
@@ -75,23 +74,21 @@ Result<FindAnswers::Answer> execute(const FindAnswers& request, const Inquiry& i
 
 Result<IdPage> execute(const ScanIds& request, const Inquiry& in) {
   auto done = in.rights.expect_unrestricted_read();
-  if (done) done = check_list(in, std::max(request.heads.size(), request.contents.size()));
+  if (done) done = check_list(in, std::max(request.file_tags.size(), request.contents.size()));
   if (!done) return done.error();
-  const std::set<std::string_view> heads(request.heads.begin(), request.heads.end());
+  const std::unordered_set<book::ShortTag> tags(request.file_tags.begin(), request.file_tags.end());
   const std::unordered_set<uint32_t> contents(request.contents.begin(), request.contents.end());
-  const auto has_head = [&](const ExternalId& id) {
-    if (heads.empty() || id.kind() != ExternalId::Kind::text) return false;
-    const std::string text = id.text();
-    return heads.contains(std::string_view(text).substr(0, text.find('/')));
-  };
   // The page keeps the oldest IDs, and never some of one position without the others.
-  std::multimap<Position, std::pair<std::string, StoredAnswer>> found;
+  std::multimap<Position, ScannedId> found;
   IdPage page;
-  done = scan_ids(in.core, [&](const PaymentId& id, const book::IdAnswer& answer) {
+  done = scan_ids(in.core, [&](const book::IdForm& form, const book::IdAnswer& answer) {
     const Position position{answer.position};
     if (position <= request.cursor || (page.next && position > *page.next)) return;
-    if (!contents.contains(static_cast<uint32_t>(answer.content)) && !has_head(id.value)) return;
-    found.emplace(position, std::pair(id.value.text(), restate_answer(answer)));
+    const auto tag = form.find_file_tag();
+    const bool is_of_files = tag && tags.contains(*tag);
+    if (!is_of_files && !contents.contains(static_cast<uint32_t>(answer.content))) return;
+    found.emplace(position, ScannedId{id_of_form(form).value.text(), form.words[0], tag,
+                                      restate_answer(answer)});
     const Position newest = found.rbegin()->first;
     if (found.size() <= in.limit(kIdsInPageMax) || found.begin()->first == newest) return;
     found.erase(newest);
@@ -99,7 +96,8 @@ Result<IdPage> execute(const ScanIds& request, const Inquiry& in) {
   });
   if (!done) return done.error();
   for (auto& [position, known] : found) page.items.push_back(std::move(known));
-  return page;
+  done = name_digests(BookAccess::core_of(in.book), page.items);
+  return done ? Result(std::move(page)) : done.error();
 }
 
 Result<TaggedPage> execute(const ReadTagged& request, const Inquiry& in) {

@@ -6,6 +6,7 @@
 #include <casbook/book.h>
 
 #include "book/file_block.h"
+#include "book/ids/file_payment_ids.h"
 #include "book/payment_kinds.h"
 #include "service/requests/table.h"
 
@@ -138,8 +139,15 @@ struct StoredAnswer {
   book::PayerSlot slot{};  // whose payer has used the ID, or kSlotCount for several
 };
 
+struct ScannedId {
+  std::string id{};     // empty if the book has only its digest, and this host lacks its record
+  uint64_t digest = 0;  // the first word of its form
+  std::optional<book::ShortTag> file_tag{};
+  StoredAnswer answer{};
+};
+
 struct IdPage {
-  std::vector<std::pair<std::string, StoredAnswer>> items{};
+  std::vector<ScannedId> items{};
   std::optional<Position> next{};
 };
 
@@ -149,10 +157,10 @@ struct TaggedPage {
   bool has_gap = false;  // This host lacks some of the records.
 };
 
-// For each tag_of_file() that has answers in the book, the LSN of the first. The tag kAnyFile
+// For the short tag of each file that has answers in the book, the LSN of the first. kAnyFile
 // stands for payments whose file cannot be told.
-using FileTags = std::map<uint64_t, uint64_t>;
-constexpr uint64_t kAnyFile = 0;
+using FileTags = std::map<book::ShortTag, uint64_t>;
+constexpr book::ShortTag kAnyFile = 0;
 
 template <class Item, class Cursor>
 struct Fields<Page<Item, Cursor>> {
@@ -186,6 +194,7 @@ CASBOOK_FIELDS(LeasePage, items, next, knows_waiters);
 CASBOOK_FIELDS(Setting, key, value, position, time_ms, uid);
 CASBOOK_FIELDS(Settings, position, in_force, history);
 CASBOOK_FIELDS(StoredAnswer, executed, refusal, position, time_ms, content, slot);
+CASBOOK_FIELDS(ScannedId, id, digest, file_tag, answer);
 CASBOOK_FIELDS(IdPage, items, next);
 CASBOOK_FIELDS(TaggedPage, items, next, has_gap);
 CASBOOK_FIELDS(book::FileBlock, position, bytes);

@@ -145,11 +145,11 @@ struct FindAnswers {
   static Effort effort() { return Effort::lookup; }
 };
 
-// Lists the IDs that have one of the `heads` before their first slash, or one of the `contents` as
+// Lists the IDs that name a file with one of the `file_tags`, or have one of the `contents` as
 // the low half of their hash. It reads the whole table of IDs, and its runs on disk.
 struct ScanIds {
   using Answer = IdPage;
-  std::vector<std::string> heads{};
+  std::vector<book::ShortTag> file_tags{};
   std::vector<uint32_t> contents{};
   std::optional<Position> cursor{};
 
@@ -219,7 +219,7 @@ CASBOOK_FIELDS(InspectHold, id, payer);
 CASBOOK_FIELDS(ListOpenHolds, account, cursor);
 CASBOOK_FIELDS(ListLeases, cursor);
 CASBOOK_FIELDS(FindAnswers, ids);
-CASBOOK_FIELDS(ScanIds, heads, contents, cursor);
+CASBOOK_FIELDS(ScanIds, file_tags, contents, cursor);
 CASBOOK_FIELDS(ReadTagged, tag, cursor);
 CASBOOK_FIELDS(book::FileBlockKey, series, index);
 CASBOOK_FIELDS(ReadFileBlocks, first, count);

@@ -233,7 +233,8 @@ client::Transfer make_transfer(const NamedRequest& request) {
                             .balanced = terms.balanced,
                             .closes_account = terms.closes_account,
                             .original = request.original_at.value_or(Position{}),
-                            .payer = request.account ? request.account->value.text() : ""};
+                            .payer = request.account ? request.account->value.text() : "",
+                            .is_from_file = request.id().value.is_from_file()};
   transfer.postings.reserve(request.postings.size());
   for (const NamedPosting& posting : request.postings)
     transfer.postings.push_back({posting.side, posting.account.value.text(), posting.amount,

@@ -32,7 +32,8 @@ CASBOOK_FIELDS(client::Bounds, min, max);
 // Requests
 CASBOOK_FIELDS(client::Transfer::Leg, side, account, amount, ledger);
 CASBOOK_FIELDS(client::Transfer, kind, id, ledger, related, ttl, amount, postings, guards, reference,
-               code, user_data, keeps_hold, balanced, closes_account, original, payer);
+               code, user_data, keeps_hold, balanced, closes_account, original, payer,
+               is_from_file);
 CASBOOK_FIELDS(client::Linked, transfers);
 CASBOOK_FIELDS(client::OpenLedger, name, scale);
 CASBOOK_FIELDS(client::OpenAccount, account, ledger, bounds, code);

@@ -193,6 +193,7 @@ void name_transfer(const Transfer& of, NamedRequests& list, Checks& checks) {
   PaymentId id;
   check_shape(of, checks.id("payment id", of.id, id));
   if (!checks.result()) return;
+  id.value.mark_from_file(of.is_from_file);
   service::NamedRequest& into = list.emplace_back(of.kind, id);
   into.ledger = of.ledger;
   into.payment.code(of.code).user_data(of.user_data[0], of.user_data[1]).reference(of.reference);

@@ -82,8 +82,8 @@ CASBOOK_FIELDS(MovedAccount, of.id, of.ledger, of.scale, of.code, of.traits, of.
                of.max_available, of.available, of.held, of.user_data, of.opened_ms)
 CASBOOK_FIELDS(MovedHold, of.id, of.account, of.state, of.amount, of.captured, of.remaining_ms,
                of.placed_ms, of.ended_ms, of.code, of.content, of.user_tag, of.captured_in_parts)
-CASBOOK_FIELDS(MovedId, of.form.words, of.form.kind, of.form.bytes, of.form.is_undated,
-               of.answer.code, of.answer.time_ms, of.answer.content)
+CASBOOK_FIELDS(MovedId, of.form.words[0], of.form.words[1], of.form.kind, of.form.bytes,
+               of.form.is_undated, of.answer.code, of.answer.time_ms, of.answer.content)
 CASBOOK_FIELDS(MovedLease, of.name, of.value, of.remaining_ms, of.grace_ms, of.user_tag)
 CASBOOK_FIELDS(MovedSums, of.slot, of.hash, of.sums)
 CASBOOK_FIELDS(SlotContents, of.accounts, of.holds, of.ids, of.leases, of.date_floor_ms, of.refunds)

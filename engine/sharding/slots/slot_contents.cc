@@ -156,8 +156,7 @@ int64_t SlotLoader::load_bucket(uint64_t index, uint64_t placed, SlotContents& c
   commit::peek_cell(store_, tables_.payments(index), shape.words, bucket);
   const uint64_t spilled = book::find_spilled_word(store_, tables_).load_relaxed();
   book::visit_ids(bucket, shape, [&](uint32_t entry) {
-    const MovedId id{book::whole_form_of(bucket, entry, shape.entries),
-                     book::answer_of(bucket, entry)};
+    const MovedId id{book::form_of(bucket, entry), book::answer_of(bucket, entry)};
     if (id.answer.position > spilled) load_id(id, placed, contents);
   });
   return static_cast<int64_t>(bucket.value[book::kGone]);

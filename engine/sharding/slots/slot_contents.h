@@ -42,7 +42,7 @@ struct MovedId {
   book::IdAnswer answer;  // its position is meaningless in the target
 
   bool is_sound() const {
-    return form.kind != 0 && form.kind <= book::kUlidKind && form.bytes <= kIdBytesMax;
+    return form.kind != 0 && form.kind <= book::kDigestKind && !form.is_long();
   }
 };
 

@@ -298,9 +298,6 @@ SlotStore::Planned SlotStore::plan_discarding_ids(uint64_t bucket, const SlotSet
     if (answer.position <= slots_.head().placed || !slots[book::slot_in_content(answer.content)])
       return;
     prints = shape.with_print(prints, entry, 0);
-    const uint64_t rest_1 =
-        image.value[book::word_of(entry, book::kIdAnswer)] & book::kContinuationMask;
-    if (rest_1 != 0) prints = shape.with_print(prints, static_cast<uint32_t>(rest_1) - 1, 0);
   });
   if (prints == image.value[book::kSummary]) return Planned::nothing;
   set_.set(tables_.payments(bucket), book::kSummary, image.version, prints,

@@ -14,8 +14,8 @@ constexpr double kMovedIdsShareMax = 0.9;
 
 struct FreeCapacity {
   uint64_t free_accounts = 0, free_holds = 0;
-  uint64_t free_ids = 0;                // UINT64_MAX in a book that moves them to disk
-  uint64_t used_ids = 0;                // in the same unit, of which a long ID takes five
+  uint64_t free_ids = 0;  // UINT64_MAX in a book that moves them to disk
+  uint64_t used_ids = 0;
   std::vector<std::string> ledgers{};   // that its accounts use
   std::vector<std::string> transits{};  // the ledgers that have their transit account
   std::string obstacle{};               // why no slot can leave it

@@ -44,7 +44,9 @@ std::vector<RunHeader> keep_chain(std::vector<RunHeader> runs) {
 }
 
 // A run that was shortened may have been written by a later incarnation than its end belongs to.
+// The conversion replaces all runs, so one with long IDs is the former book's.
 bool is_of_history(const commit::Store& store, const RunHeader& run) {
+  if (run.may_have_long_ids() && store.mapping().geometry().is_converted()) return false;
   const log::Ancestry ancestry(store);
   const Position end{run.summary.range.until};
   const std::vector<Incarnation> all = ancestry.list();

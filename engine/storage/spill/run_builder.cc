@@ -115,16 +115,10 @@ Result<void> RunBuilder::write(journal::Storage& storage, const std::string& pur
 Result<void> write_spill(const commit::Store& store, const std::string& directory,
                          const book::NumberRanges& known_numbers,
                          const std::function<bool()>& must_stop) {
-  const uint64_t begun = book::read_spill_state(store, book::Tables(store)).begun;
-  return write_tables_up_to(store, directory, begun, known_numbers, must_stop);
-}
-
-Result<void> write_tables_up_to(const commit::Store& store, const std::string& directory,
-                                uint64_t until, const book::NumberRanges& known_numbers,
-                                const std::function<bool()>& must_stop) {
   const auto listed = list_runs(directory);
   if (!listed) return listed.error();
-  SpillRange range{book::read_spill_state(store, book::Tables(store)).spilled, until};
+  const book::SpillState state = book::read_spill_state(store, book::Tables(store));
+  SpillRange range{state.spilled, state.begun};
   for (const SpillRange& run : *listed) range.after = std::max(range.after, run.until);
   if (range.after >= range.until) return {};
   const auto storage = journal::DirectoryStorage::open(directory);

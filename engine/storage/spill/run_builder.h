@@ -44,11 +44,6 @@ Result<void> write_spill(const commit::Store& store, const std::string& director
                          const book::NumberRanges& known_numbers = {},
                          const std::function<bool()>& must_stop = {});
 
-// Does the same for all that the tables have up to that position, with the same precondition.
-Result<void> write_tables_up_to(const commit::Store& store, const std::string& directory,
-                                uint64_t until, const book::NumberRanges& known_numbers = {},
-                                const std::function<bool()>& must_stop = {});
-
 // Returns whether the body of a log entry has the commit that ends a spill. A host must have
 // written its own run before it applies that entry.
 bool ends_spill(const commit::Store& store, std::span<const std::byte> body);

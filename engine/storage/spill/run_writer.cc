@@ -72,6 +72,8 @@ bool IdRunWriter::try_summarise(const book::SpillEntry& entry) {
   book::RunSummary& summary = header_.summary;
   ++header_.entries;
   header_.ids += entry.is_id();
+  header_.short_ids += entry.size() == book::SpillEntry::kShortIdWords;
+  if (entry.kind() == book::kDigestKind) header_.format = book::kDigestRunFormat;
   if (entry.is_filtered()) {
     ++summary.filtered;
   } else if (entry.kind() == book::kNumberKind) {

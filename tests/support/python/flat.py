@@ -61,7 +61,7 @@ class Reader:
 def payment(id, payer="bank", payee="alice", units=100, ledger="EUR", ttl_ms=0):
     legs = b"".join(numbers(side) + text(name) + numbers(0) + signed(units) + text("")
                     for side, name in enumerate([payer, payee]))
-    return numbers(CLIENT, 0, 0) + text(id) + text(ledger) + text("") + signed(ttl_ms) + numbers(0, 2) + legs + bytes(10)
+    return numbers(CLIENT, 0, 0) + text(id) + text(ledger) + text("") + signed(ttl_ms) + numbers(0, 2) + legs + bytes(11)
 
 
 def read_account(name):

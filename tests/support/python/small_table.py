@@ -26,7 +26,7 @@ class SmallHost(Host):
 
 
 def name_id(n):
-    """Takes turns between a running number, a hashed UUID, and texts of one and two entries."""
+    """Takes turns between a running number, a hashed UUID, and a short and a long text."""
     hashed = uuid.UUID(bytes=hashlib.md5(str(n).encode()).digest())
     return [str(n), str(hashed), f"s{n}", f"a-text-of-two-entries-{n}"][n % 4]
 

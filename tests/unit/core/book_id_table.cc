@@ -127,7 +127,7 @@ TEST_F(IdsWithoutADaemon, AreRefusedOnlyIfEightBucketsAreFull) {
 
 using IdsThatSpill = TableOf<SpilledBook, 1>;
 
-TEST_F(IdsThatSpill, ComeAndGoWithAllTheirEntries) {
+TEST_F(IdsThatSpill, ComeAndGo) {
   std::vector<PaymentId> paid;
   for (int i = 0; i < 600; ++i) {
     if (i % 20 == 0) book_.spill();
@@ -183,31 +183,31 @@ TEST(IdOfAStoppedPayer, IsNotExecutedAgainAfterItsEviction) {
   }
 }
 
-constexpr uint64_t kLongIds = 4000;
-using TableFill = TableOf<SmallBook, kLongIds * book::kLongIdWeight>;
+constexpr uint64_t kCapacity = 12'000;
+using TableFill = TableOf<SmallBook, kCapacity>;
 
 // How likely the next ID is refused follows from the share of the buckets that are closed to it.
-TEST_F(TableFill, LeavesRoomForATenthMoreLongIdsThanPromised) {
-  for (uint64_t i = 0; i < kLongIds * 11 / 10; ++i) ASSERT_EQ(pay(long_id()), kDone) << i;
+TEST_F(TableFill, TakesAsManyLongIdsAsItsCapacity) {
+  for (uint64_t i = 0; i < kCapacity; ++i) ASSERT_EQ(pay(long_id()), kDone) << i;
+  EXPECT_EQ(status().payment_entries, kCapacity);
   uint64_t closed = 0;
   for (uint64_t b = 0; b < below_.tables.payment_buckets(); ++b) {
     const uint64_t summary = below_.word(b, book::kSummary);
     int free = 0;
     for (uint32_t e = 0; e < commit::kIdBucket.entries; ++e)
       free += commit::kIdBucket.print_at(summary, e) == 0;
-    closed += free < 2;
+    closed += free == 0;
   }
   const double share =
       static_cast<double>(closed) / static_cast<double>(below_.tables.payment_buckets());
   EXPECT_LT(std::pow(share, kIdChainMax), 1e-6) << share;
-  EXPECT_NEAR(status().payments_fill, 1.1, 0.15);
+  EXPECT_NEAR(status().payments_fill, 1, 0.05);
 }
 
 TEST_F(TableFill, IsReportedForShortIdsToo) {
-  EXPECT_EQ(status().payments_max, 3 * kLongIds);
-  EXPECT_EQ(status().payments_max_long_ids, kLongIds);
+  EXPECT_EQ(status().payments_max, kCapacity);
   EXPECT_EQ(status().payments_fill, 0);
-  for (uint64_t i = 0; i < 3 * kLongIds * 4 / 10; ++i) ASSERT_EQ(pay(number()), kDone);
+  for (uint64_t i = 0; i < kCapacity * 4 / 10; ++i) ASSERT_EQ(pay(number()), kDone);
   EXPECT_NEAR(status().payments_fill, 0.4, 0.05);
   EXPECT_NEAR(book_.book.activity().payments_fill, 0.4, 0.05);
 }
@@ -218,12 +218,12 @@ using TableFillWithSpills = TableOf<SpilledBook, 500>;
 TEST_F(TableFillWithSpills, CountsOnlyIdsThatAreNotOnDisk) {
   for (int i = 0; i < 100; ++i) ASSERT_EQ(pay(number()), kDone);
   for (int i = 0; i < 10; ++i) ASSERT_EQ(pay(long_id()), kDone);
-  EXPECT_DOUBLE_EQ(book::estimate_id_share(below_.store), 0.26);
+  EXPECT_DOUBLE_EQ(book::estimate_id_share(below_.store), 0.22);
   book_.spill();
   EXPECT_EQ(book::estimate_id_share(below_.store), 0);
-  EXPECT_EQ(status().payment_entries, 120u);
+  EXPECT_EQ(status().payment_entries, 110u);
   ASSERT_EQ(pay(long_id()), kDone);
-  EXPECT_DOUBLE_EQ(book::estimate_id_share(below_.store), 0.006);
+  EXPECT_DOUBLE_EQ(book::estimate_id_share(below_.store), 0.002);
 }
 
 // The cells that a stored journal names after a resize stand where this plan puts them.

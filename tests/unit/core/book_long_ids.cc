@@ -1,9 +1,11 @@
-// Payment IDs of 41 to 128 bytes: compared by a digest, and shown whole.
+// Payment IDs of 17 to 128 bytes: compared by a digest, and shown whole.
 #include <sodium.h>
 
 #include <gmock/gmock.h>
 
 #include "base/blake2b.h"
+#include "book/ids/id_form.h"
+#include "book/ids/retry_id.h"
 #include "daemon/serving/resize_request.h"
 #include "support/ledger_day.h"
 #include "support/spilled_book.h"
@@ -61,6 +63,71 @@ TEST(LongId, HasAFixedDigestThatIsTheSameId) {
   EXPECT_NE(id, text_id(kOrder + "0"));
   EXPECT_FALSE(text_id(of_size(40, 'a')).has_digest());
   EXPECT_FALSE(ExternalId::parse(kOrder + "\n0"));
+}
+
+book::IdForm form_of(std::string_view text, bool is_from_file = false) {
+  ExternalId id = text_id(text);
+  id.mark_from_file(is_from_file);
+  book::IdForm form{};
+  form.take(id);
+  return form;
+}
+
+std::array<uint64_t, 5> digest_by_libsodium(std::string_view text) {
+  std::array<uint64_t, 5> words{};
+  crypto_generichash(reinterpret_cast<unsigned char*>(words.data()), book::kEntryIdBytes,
+                     reinterpret_cast<const unsigned char*>(text.data()), text.size(), nullptr, 0);
+  return words;
+}
+
+// The forms are part of the stored format.
+TEST(LongId, IsStoredAsTheDigestOfItsCanonicalText) {
+  ASSERT_GE(sodium_init(), 0);
+  EXPECT_EQ(form_of(of_size(16, 'z')).kind, book::kTextKind);
+  for (size_t bytes = 17; bytes <= kPaymentIdBytesMax; ++bytes) {
+    const std::string text = of_size(bytes, 'z');
+    const std::string canonical = text_id(text).canonical().text();
+    const book::IdForm form = form_of(text);
+    EXPECT_EQ(form.kind, book::kDigestKind);
+    EXPECT_EQ(form.words, digest_by_libsodium(canonical)) << bytes;
+    EXPECT_TRUE(form.is_same(form_of(canonical))) << bytes;
+    EXPECT_EQ(form.find_file_tag(), std::nullopt);
+  }
+}
+
+TEST(LongId, OfAPaymentFileKeepsTheTagOfThatFile) {
+  ASSERT_GE(sodium_init(), 0);
+  const auto tag_of = [](const char* name) { return book::shorten_tag(book::tag_of_file(name)); };
+  const std::string transfer = "MSG-2027-01/SALARY/17";
+  std::array<uint64_t, 5> expected = digest_by_libsodium(transfer);
+  EXPECT_EQ(form_of(transfer).words, expected);
+  expected[1] = (expected[1] & UINT32_MAX) | uint64_t{tag_of("MSG-2027-01")} << 32;
+  EXPECT_EQ(form_of(transfer, true).words, expected);
+  for (const std::string& id : {transfer, book::make_retry_id(payment_id(transfer)).value.text(),
+                                std::string("MSG-2027-01/A/1")})
+    EXPECT_EQ(form_of(id, true).find_file_tag(), tag_of("MSG-2027-01")) << id;
+  EXPECT_EQ(form_of("may/0123456789abcdef-2", true).find_file_tag(), tag_of("may/"));
+  EXPECT_EQ(form_of("MSG-2027-01/SALARY/last", true).find_file_tag(), std::nullopt);
+}
+
+TEST(LongId, ThatIsNotFromAFileIsComparedByAllBitsOfItsDigest) {
+  book::IdForm other = form_of("MSG-2027-01/SALARY/17");
+  other.words[1] ^= uint64_t{1} << 63;
+  EXPECT_FALSE(other.is_same(form_of("MSG-2027-01/SALARY/17")));
+}
+
+TEST(LongId, IsPaidOnceWhetherItIsFromAFileOrNot) {
+  SpilledBook small;
+  for (const bool is_first_from_file : {false, true}) {
+    PaymentId id = payment_id("MSG-2027-01/SALARY/" + std::to_string(is_first_from_file));
+    id.value.mark_from_file(is_first_from_file);
+    const Position paid = must(small.session.pay(small.sale(id))).position;
+    id.value.mark_from_file(!is_first_from_file);
+    EXPECT_EQ(must(small.session.pay(small.sale(id))).position, paid);
+    small.push_out();
+    EXPECT_EQ(must(small.session.pay(small.sale(id))).position, paid);
+  }
+  EXPECT_THAT(small.book.check().problems, testing::IsEmpty());
 }
 
 class LongIds : public testing::Test, protected SmallBook {

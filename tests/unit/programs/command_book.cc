@@ -28,7 +28,6 @@ TEST_F(CommandBooks, CreateDescribesTheBookAndItsFile) {
                          "--records", "64", "--sessions", "4", "--json"})
                         .object();
   EXPECT_EQ(made.at("payments"), 7200);
-  EXPECT_EQ(made.at("payments_long_ids"), 2400);
   EXPECT_EQ(made.at("accounts"), 10);
   const std::string path = bench_.directory() + "/casbook.c";
   EXPECT_EQ(made.at("path"), path);
@@ -41,7 +40,6 @@ TEST_F(CommandBooks, CreateDescribesTheBookAndItsFile) {
 TEST_F(CommandBooks, StatusSaysHowFullTheTableOfIdsIs) {
   const json status = run({"status", "b", "--json"}).object();
   EXPECT_EQ(status.at("payments_fill"), 1 / 2000.0);
-  EXPECT_EQ(status.at("payments_max_long_ids"), 666);
   EXPECT_NE(run({"status", "b"}).out.find("payments fill    0 % full"), std::string::npos);
 }
 

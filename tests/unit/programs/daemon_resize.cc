@@ -101,7 +101,6 @@ TEST_F(ResizedBook, KeepsAllContentAtAnySize) {
   const BookStatus status = book_.attach().status();
   EXPECT_EQ(status.accounts_max, 14u) << "what is not given stays";
   EXPECT_GE(status.records_max, 5000u);
-  EXPECT_EQ(status.payments_max_long_ids, 1000u);
 }
 
 TEST_F(ResizedBook, KeepsFencingTokensValid) {

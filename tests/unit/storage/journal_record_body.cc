@@ -1,10 +1,12 @@
 // Packing loses nothing, saves most of a payment's bytes, and refuses what it did not write.
+#include <numeric>
 #include <set>
 
 #include <gtest/gtest.h>
 
 #include "history/archive_file.h"
 #include "history/index/keys.h"
+#include "journal/packed_payment.h"
 #include "journal/record_body.h"
 #include "support/faulty_storage.h"
 #include "support/varied_payments.h"
@@ -67,7 +69,6 @@ TEST_F(RecordBody, TheSampleUsesEveryGroupOfNumbers) {
   int guarded = 0;
   int moving_gone = 0;
   std::set<uint32_t> extension_slots;
-  int evicting_a_rest = 0;
   int with_id_text = 0;
   for (const raft::LogEntry& entry : leader_.entries(1 << 20)) {
     BodyReader body(entry.body);
@@ -78,17 +79,53 @@ TEST_F(RecordBody, TheSampleUsesEveryGroupOfNumbers) {
       moving_gone += record.payment.words.gone[0] != record.payment.words.gone[1];
       extension_slots.insert(commit::count_extension_slots(record.payment.words));
       const commit::PaymentExtension* const extension = commit::extension_of(record.payment);
-      evicting_a_rest +=
-          extension && extension->shape.has_id_rest && extension->former_rest[0] != 0;
       with_id_text += extension && extension->shape.id_text_bytes != 0;
     }
   }
   EXPECT_GT(evicting, 100);
   EXPECT_GT(guarded, 50);
   EXPECT_GT(moving_gone, 10);
-  EXPECT_GT(evicting_a_rest, 10);
   EXPECT_GT(with_id_text, 50);
   EXPECT_TRUE(extension_slots.contains(1) && extension_slots.contains(2));
+}
+
+// Only a book that is not converted has such records.
+TEST_F(RecordBody, KeepsTheSecondEntryOfALongId) {
+  const commit::PaidCells& paid = leader_.store().paid_cells();
+  PaymentCoder encoder;
+  PaymentCoder decoder;
+  PaymentCoder skipper;
+  int checked = 0;
+  for (uint64_t lsn = 1; lsn < log::log_end(leader_.store()); ++lsn) {
+    commit::PaymentImage payment;
+    if (!log::fetch_payment_words(leader_.store(), lsn, payment)) continue;
+    commit::ExtensionShape& shape = payment.extension.shape;
+    if (!commit::is_extended(payment.words) || shape.id_text_bytes <= kIdBytesMax) continue;
+    commit::PaymentPlaces places = commit::places_of(payment.words);
+    shape.has_id_rest = true;
+    places.extension_slots = shape.slots();
+    commit::set_places(payment.words, places);
+    payment.words.answer |= (places.entry + 1 + lsn % 6) % paid.id_bucket.entries + 1;
+    std::ranges::iota(payment.extension.id_rest, lsn);
+    std::ranges::iota(payment.extension.former_rest, 3 * lsn);
+    log::EncodedRecord record;
+    ASSERT_TRUE(log::expand_payment(paid, payment, lsn, record));
+    ASSERT_TRUE(log::find_payment_words(paid, record.span(), payment));
+
+    const Position position = Position::of(commit::term_of(payment.words), lsn);
+    std::vector<std::byte> packed(packed_bytes_max(payment.words));
+    packed.resize(encoder.encode(payment, position, packed));
+    std::span<const std::byte> decoded(packed);
+    std::span<const std::byte> skipped(packed);
+    commit::PaymentImage read;
+    ASSERT_TRUE(decoder.decode(decoded, position, read) && skipper.skip(skipped));
+    ASSERT_TRUE(skipper == decoder);
+    log::EncodedRecord again;
+    ASSERT_TRUE(log::expand_payment(paid, read, lsn, again));
+    ASSERT_TRUE(std::ranges::equal(again.span(), record.span())) << lsn;
+    ++checked;
+  }
+  EXPECT_GT(checked, 10);
 }
 
 TEST_F(RecordBody, CopiesIntoBodiesOfOtherSizesGiveTheSameRecords) {

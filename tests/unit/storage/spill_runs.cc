@@ -282,6 +282,29 @@ TEST(IdRuns, ThatArriveDuringALongMergeDoNotWaitForIt) {
   EXPECT_EQ(must(spill::verify_runs(b.ids.directory())).ids, 80'800u);
 }
 
+// The book looks a text up by its digest, so such a run would let it pay again.
+TEST(IdRuns, WithALongIdAreNotUsedByAConvertedBook) {
+  Spilled b;
+  const std::string id = "an ID of more than 16 bytes";
+  const Position paid = must(b.session.pay(b.sale(payment_id(id)))).position;
+  b.push_out();
+  const SpillRange range = b.ids.state().sound.front();
+  const auto read_format = [&] {
+    return must(book::RunReader::open(b.ids.directory(), range)).header().format;
+  };
+  EXPECT_EQ(read_format(), book::kDigestRunFormat);
+  const book::IdForm former{.words = payment_id(id).value.words(),
+                            .kind = book::kTextKind,
+                            .bytes = static_cast<uint8_t>(id.size())};
+  spill::RunBuilder builder(b.core->store, {});
+  builder.add(book::SpillEntry(book::encode_spilled_id(former, {.position = paid.value}).data()));
+  must(builder.write(*must(journal::DirectoryStorage::open(b.ids.directory())), "test", range, -1));
+  EXPECT_EQ(read_format(), book::kIdRunFormat);
+  must(b.ids.publish(Spilled::never));
+  EXPECT_EQ(b.ids.list_gaps(range.until), Ranges{range});
+  EXPECT_EQ(b.pay(id), Code::backpressure);
+}
+
 TEST(IdRuns, FindEveryEntryAlsoIfOneHashFillsPages) {
   const Spilled b;
   const uint64_t seed = b.core->mapping->geometry().hash_seed;

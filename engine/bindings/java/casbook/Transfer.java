@@ -305,6 +305,7 @@ public final class Transfer extends Request<Receipt> {
     out.text(reference, "reference").number(code).number(userData0).number(userData1);
     out.flag(keepsHold).number(balanced.number).flag(closesAccount);
     out.number(original).text(payer, "payer");
+    out.flag(false); // Only the command sends transfers from a file.
   }
 
   private Map<String, Object> listFields() {

@@ -6,6 +6,7 @@ namespace {
 
 // Beside the values of ExternalId::Kind: the text that has to be parsed again.
 constexpr uint64_t kLongId = 0x7f;
+constexpr uint64_t kTextFromFile = 0x7e;
 constexpr size_t kBinaryIdBytes = 16;
 
 }  // namespace
@@ -22,10 +23,10 @@ void CallWriter::put(const ExternalId& id) {
     put_number(kLongId);
     return put_text(id.long_text());
   }
-  put(id.kind());
+  const bool is_text = id.kind() == ExternalId::Kind::text;
+  put_number(is_text && id.is_from_file() ? kTextFromFile : static_cast<uint64_t>(id.kind()));
   const size_t bytes = std::min<size_t>(id.size(), sizeof id.words());
-  put_text({reinterpret_cast<const char*>(id.words().data()),
-            id.kind() == ExternalId::Kind::text ? bytes : kBinaryIdBytes});
+  put_text({reinterpret_cast<const char*>(id.words().data()), is_text ? bytes : kBinaryIdBytes});
 }
 
 // One posting or guard too many is sent as a count, so that the leader refuses it too.
@@ -73,7 +74,11 @@ void CallReader::get(ExternalId& id) {
   }
   std::array<uint64_t, 5> words{};
   const size_t size = text.copy(reinterpret_cast<char*>(words.data()), sizeof words);
-  id = ExternalId::of_words(static_cast<ExternalId::Kind>(kind), static_cast<uint8_t>(size), words);
+  const bool is_from_file = kind == kTextFromFile;
+  id = ExternalId::of_words(
+      is_from_file ? ExternalId::Kind::text : static_cast<ExternalId::Kind>(kind),
+      static_cast<uint8_t>(size), words);
+  id.mark_from_file(is_from_file);
 }
 
 void CallReader::get(PaymentList& payments) {

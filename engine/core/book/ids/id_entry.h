@@ -1,4 +1,5 @@
-// The encoding of a payment ID in its bucket. An ID of more than 16 bytes takes two entries.
+// The encoding of a payment ID in its bucket. Each ID takes one entry, except in a book that is not
+// converted, where a long form continues in a second one.
 #pragma once
 
 #include <utility>
@@ -13,10 +14,9 @@ namespace casbook::book {
 constexpr uint64_t kContinuationMask = 7;
 
 // undated:1 | time:43 | code:8 | kind:3 | bytes:6 | continuation entry + 1:3
-inline uint64_t pack_answer(int64_t time_ms, uint8_t code, const IdForm& id,
-                            uint32_t continuation_1) {
+inline uint64_t pack_answer(int64_t time_ms, uint8_t code, const IdForm& id) {
   return (id.is_undated ? kUndated : 0) | static_cast<uint64_t>(time_ms) << 20 |
-         uint64_t{code} << 12 | uint64_t{id.kind} << 9 | uint64_t{id.bytes} << 3 | continuation_1;
+         uint64_t{code} << 12 | uint64_t{id.kind} << 9 | uint64_t{id.bytes} << 3;
 }
 
 constexpr uint32_t word_of(uint32_t entry, uint32_t word) {
@@ -34,15 +34,14 @@ inline IdForm form_of(const commit::CellImage& image, uint32_t entry) {
   form.is_undated = answer & kUndated;
   return form;
 }
-inline void take_rest(const commit::CellImage& image, uint32_t rest, IdForm& form) {
-  form.words[2] = image.value[word_of(rest, kIdLow)];
-  form.words[3] = image.value[word_of(rest, kIdHigh)];
-  form.words[4] = image.value[word_of(rest, kIdContent)];
-}
 inline IdForm whole_form_of(const commit::CellImage& image, uint32_t entry, uint32_t entries) {
   IdForm form = form_of(image, entry);
   const uint64_t rest_1 = image.value[word_of(entry, kIdAnswer)] & kContinuationMask;
-  if (rest_1 != 0 && rest_1 <= entries) take_rest(image, static_cast<uint32_t>(rest_1) - 1, form);
+  if (rest_1 == 0 || rest_1 > entries) return form;
+  const auto rest = static_cast<uint32_t>(rest_1) - 1;
+  form.words[2] = image.value[word_of(rest, kIdLow)];
+  form.words[3] = image.value[word_of(rest, kIdHigh)];
+  form.words[4] = image.value[word_of(rest, kIdContent)];
   return form;
 }
 

@@ -34,11 +34,14 @@ inline void place_number(PaymentIds::Key& key, uint64_t buckets, uint64_t seed) 
   if (key.form.kind == kNumberKind) {
     place_number(key, buckets, seed);
   } else {
-    const uint64_t salt = seed + (uint64_t{key.form.kind} << 8 | key.form.bytes);
+    // A digest has the same place with and without a tag.
+    const bool is_digest = key.form.kind == kDigestKind;
+    const uint64_t salt = seed + (uint64_t{key.form.kind} << 8 | (is_digest ? 0 : key.form.bytes));
     const uint64_t* const words = key.form.words.data();
     // The hash's high bits choose the home, the middle the chain, and the low the fingerprint.
-    key.hash = key.form.is_long() ? base::hash_bytes(words, sizeof key.form.words, salt)
-                                  : base::hash_bytes(words, 2 * sizeof *words, salt);
+    key.hash = is_digest            ? base::hash_bytes(words, kTaggedDigestBytes, salt)
+               : key.form.is_long() ? base::hash_bytes(words, sizeof key.form.words, salt)
+                                    : base::hash_bytes(words, kEntryIdBytes, salt);
     key.home = base::reduce(key.hash, buckets);
   }
   // The lowest fingerprint marks a free entry, and the highest marks a continuation.
@@ -48,8 +51,7 @@ inline void place_number(PaymentIds::Key& key, uint64_t buckets, uint64_t seed) 
 // The entry that a new ID gets, with a consistent snapshot of its bucket.
 struct HomeRoom {
   uint64_t version, prints, gone, gone_after;
-  uint32_t entry;       // initially, where the search for a spilled entry begins
-  uint32_t rest_entry;  // of an ID of more than 16 bytes
+  uint32_t entry;  // initially, where the search for a spilled entry begins
 };
 
 struct IdClocks {
@@ -57,18 +59,19 @@ struct IdClocks {
   uint64_t spilled;  // everything up to this position is on disk
 };
 
-// Compares the ID itself, because a fingerprint matches by chance in one of 70 full buckets.
+// Compares the ID itself, because a fingerprint matches by chance in one of 70 full buckets. It
+// leaves out the bytes that may be a tag.
 [[gnu::noinline]] inline bool has_id_words(commit::Cell& bucket, uint32_t entries,
                                            const IdForm& id) {
   for (uint32_t i = 0; i < entries; ++i)
     if (bucket.word(word_of(i, kIdLow)).lo.load_relaxed() == id.words[0] &&
-        bucket.word(word_of(i, kIdHigh)).lo.load_relaxed() == id.words[1])
+        static_cast<uint32_t>(bucket.word(word_of(i, kIdHigh)).lo.load_relaxed()) ==
+            static_cast<uint32_t>(id.words[1]))
       return true;
   return false;
 }
 
-// Finds a spilled entry that has no continuation and whose date is certain. Raises GONE to that
-// date.
+// Finds a spilled entry whose date is certain. Raises GONE to that date.
 [[gnu::always_inline]] inline bool find_spilled_entry(commit::Cell& bucket, const IdClocks& clocks,
                                                       HomeRoom& room) {
   const commit::IdBucket& shape = commit::kIdBucket;
@@ -77,8 +80,7 @@ struct IdClocks {
     const commit::Word* const words = &bucket.word(word_of(room.entry, 0));
     if (words[kIdAnswer].hi.load_relaxed() > clocks.spilled) continue;
     const uint64_t answer = words[kIdAnswer].lo.load_relaxed();
-    // The answer of a continuation is 0.
-    if (answer == 0 || answer & (kContinuationMask | kUndated)) continue;
+    if (answer & kUndated) continue;
     const auto kind = static_cast<uint8_t>(answer >> 9 & 7);
     if (kind == kNumberKind) return true;
     const IdForm form{.words = {words[kIdLow].lo.load_relaxed(), words[kIdHigh].lo.load_relaxed()},
@@ -90,45 +92,9 @@ struct IdClocks {
   return false;
 }
 
-// Finds the two entries of a spilled ID that has more than 16 bytes. Such an ID has no date.
-inline bool find_spilled_pair(commit::Cell& bucket, const IdClocks& clocks, HomeRoom& room) {
-  const commit::IdBucket& shape = commit::kIdBucket;
-  for (uint32_t entry = 0; entry < shape.entries; ++entry) {
-    const commit::Word& answer = bucket.word(word_of(entry, kIdAnswer));
-    const auto rest = static_cast<uint32_t>(answer.lo.load_relaxed() & kContinuationMask) - 1;
-    if (rest >= shape.entries || rest == entry || answer.hi.load_relaxed() > clocks.spilled)
-      continue;
-    room.entry = entry;
-    room.rest_entry = rest;
-    return true;
-  }
-  return false;
-}
-
-inline bool choose_two_entries(commit::Cell& bucket, const IdClocks& clocks, HomeRoom& room) {
-  const commit::IdBucket& shape = commit::kIdBucket;
-  const uint32_t free = shape.first_free(room.prints);
-  const uint32_t next_free =
-      free < shape.entries ? shape.first_free(shape.with_print(room.prints, free, 1)) : free;
-  if (next_free < shape.entries) {
-    room.entry = free;
-    room.rest_entry = next_free;
-    return true;
-  }
-  if (find_spilled_pair(bucket, clocks, room)) return true;
-  room.rest_entry = free;
-  if (free == shape.entries) {
-    if (!find_spilled_entry(bucket, clocks, room)) return false;
-    room.rest_entry = room.entry;
-    room.entry = (room.entry + 1) % shape.entries;
-  }
-  return find_spilled_entry(bucket, clocks, room) && room.entry != room.rest_entry;
-}
-
-// Finds room for a new ID, which takes two entries if `kIsLong`. Returns false if its home is
-// locked, has overflowed, lacks free or spilled entries, or may hold or have evicted the ID. Also
-// returns false for an ID that is dated in the future.
-template <bool kIsLong = false>
+// Finds room for a new ID. Returns false if its home is locked, has overflowed, lacks a free or
+// spilled entry, or may hold or have evicted the ID. Also returns false for an ID that is dated in
+// the future.
 [[gnu::always_inline]] inline bool find_room_at_home(commit::Cell& bucket,
                                                      const PaymentIds::Key& key,
                                                      const IdClocks& clocks, HomeRoom& room) {
@@ -145,25 +111,21 @@ template <bool kIsLong = false>
   if (own >= 0 && (static_cast<uint64_t>(own) <= room.gone ||
                    own > clocks.now_ms + kFutureToleranceMs)) [[unlikely]]
     return false;
-  if constexpr (kIsLong) {
-    if (!choose_two_entries(bucket, clocks, room)) return false;
-  } else if (shape.has(room.prints, 0)) {
+  if (shape.has(room.prints, 0))
     room.entry = shape.first_free(room.prints);
-  } else if (!find_spilled_entry(bucket, clocks, room)) {
+  else if (!find_spilled_entry(bucket, clocks, room))
     return false;
-  }
   base::acquire_fence();  // [lock]
   return bucket.state.load_relaxed() == room.version;
 }
 
 // Also returns false if the ID may be on disk, which is checked after the bucket was read.
-template <bool kIsLong = false>
 [[gnu::always_inline]] inline bool find_room_for_new_id(commit::Cell& bucket,
                                                         const PaymentIds::Key& key,
                                                         const PaymentIds& ids, int64_t now_ms,
                                                         HomeRoom& room) {
   const SpillView& disk = ids.spill_view();
-  return find_room_at_home<kIsLong>(bucket, key, {now_ms, disk.spilled()}, room) &&
+  return find_room_at_home(bucket, key, {now_ms, disk.spilled()}, room) &&
          disk.rules_out({key.hash, &key.form, static_cast<int64_t>(room.gone)});
 }
 

@@ -19,26 +19,11 @@ namespace {
 
 constexpr uint32_t kNoEntry = UINT32_MAX;
 
-bool holds(const CellImage& image, uint32_t entry, const IdForm& id, uint32_t entries) {
-  const auto& words = id.words;
-  const uint64_t answer = image.value[word_of(entry, kIdAnswer)];
-  const IdForm stored = form_of(image, entry);
-  const bool same_shape = stored.kind == id.kind && stored.bytes == id.bytes;
-  if (!same_shape || image.value[word_of(entry, kIdLow)] != words[0] ||
-      image.value[word_of(entry, kIdHigh)] != words[1])
-    return false;
-  if (!id.is_long()) return true;
-  const uint32_t rest = static_cast<uint32_t>(answer & 7) - 1;
-  return rest < entries && image.value[word_of(rest, kIdLow)] == words[2] &&
-         image.value[word_of(rest, kIdHigh)] == words[3] &&
-         image.value[word_of(rest, kIdContent)] == words[4];
-}
-
 uint32_t find_entry(const CellImage& image, const PaymentIds::Key& key, const IdBucket& bucket,
                     const IdScope& scope) {
   const uint64_t prints = image.value[kSummary];
   for (uint32_t i = 0; i < bucket.entries; ++i)
-    if (bucket.print_at(prints, i) == key.fingerprint && holds(image, i, key.form, bucket.entries) &&
+    if (bucket.print_at(prints, i) == key.fingerprint && form_of(image, i).is_same(key.form) &&
         scope.has(answer_of(image, i)))
       return i;
   return kNoEntry;
@@ -148,9 +133,9 @@ IdPlan::Kind PaymentIds::put(commit::Executor& executor, const Key& key, uint64_
     word = word_of(found->entry, word);
     set.set(bucket(key, found->k), word, image.version, value, image.value[word]);
   };
-  const IdForm form = form_to_store(key.form, answer.time_ms);
-  const uint32_t rest_1 = image.value[word_of(found->entry, kIdAnswer)] & kContinuationMask;
-  write(kIdAnswer, pack_answer(answer.time_ms, answer.code, form, rest_1));
+  IdForm form = form_to_store(key.form, answer.time_ms);
+  form.bytes = form_of(image, found->entry).bytes;  // The entry keeps its words, with any tag.
+  write(kIdAnswer, pack_answer(answer.time_ms, answer.code, form));
   write(kIdContent, answer.content);
   // It has yet to be spilled again, so each OVER that leads to it must last.
   const int64_t latest = std::max({date_of(form, latest_date_ms()), age_.date_ms(), int64_t{1}});
@@ -193,22 +178,16 @@ bool PaymentIds::plan_common(const Key& key, int64_t now_ms) {
   const Unit unit = tables_.payments(key.home);
   HomeRoom room{.entry = last_entry_};
   commit::Cell& home = store_.cell(unit);
-  const bool is_long = key.form.is_long();
-  const bool has_room = is_long ? find_room_for_new_id<true>(home, key, *this, now_ms, room)
-                                : find_room_for_new_id(home, key, *this, now_ms, room);
-  if (!has_room) return false;
+  if (!find_room_for_new_id(home, key, *this, now_ms, room)) return false;
   last_entry_ = room.entry;
-  uint64_t summary = bucket_.with_print(room.prints, room.entry, key.fingerprint);
-  if (is_long) summary = bucket_.with_print(summary, room.rest_entry, continuation_);
   target_ = {.unit = unit,
              .version = room.version,
              .entry = room.entry,
-             .continuation = room.rest_entry,
              .form = &key.form,
              .old_summary = room.prints,
              .old_gone = room.gone,
              .old_over = 0,
-             .summary = summary,
+             .summary = bucket_.with_print(room.prints, room.entry, key.fingerprint),
              .gone = room.gone_after,
              .clears_over = false};
   return true;
@@ -224,8 +203,7 @@ class PaymentIds::SlowPlan {
         key_(key),
         now_ms_(now_ms),
         own_ms_(ids.takes_any_ ? -1 : key.form.own_time_ms()),
-        stored_(ids.form_to_store(key.form, now_ms)),
-        needed_(key.form.is_long() ? 2 : 1) {}
+        stored_(ids.form_to_store(key.form, now_ms)) {}
 
   // 1. Returns the id's answer if a bucket or a run has it.
   std::optional<IdAnswer> look_up(const IdScope& scope) {
@@ -298,18 +276,17 @@ class PaymentIds::SlowPlan {
     const CellImage& head = heads_[at_];
     target.unit = units_[at_];
     target.version = head.version;
-    target.entry = room_[0];
-    target.continuation = room_[1];
+    target.entry = entry_;
     target.form = &key_.form;
     target.old_summary = head.value[kSummary];
     target.old_gone = head.value[kGone];
     target.old_over = head.value[kOver];
-    target.summary = bucket_.with_print(head.value[kSummary], room_[0], key_.fingerprint);
-    if (needed_ == 2)
-      target.summary = bucket_.with_print(target.summary, room_[1], ids_.continuation_);
+    target.summary = bucket_.with_print(head.value[kSummary], entry_, key_.fingerprint);
     target.gone = head.value[kGone];
-    for (uint32_t i = 0; i < needed_; ++i)
-      if (evicts_[i]) evict(head, room_[i], target);
+    if (print_at(at_, entry_) != 0) {
+      const int64_t evicted = date_of(form_of(head, entry_), ids_.latest_date_ms());
+      if (evicted >= 0) target.gone = std::max(target.gone, static_cast<uint64_t>(evicted));
+    }
     const uint64_t over = head.value[kOver];
     target.clears_over = over != 0 && head.word_version[kOver] <= ids_.spill_view_.spilled();
     if (target.clears_over && !base::mutated(Mutant::ids_over_cleared_plain))
@@ -344,37 +321,21 @@ class PaymentIds::SlowPlan {
     return heads_[k].word_version[word_of(entry, kIdAnswer)] <= ids_.spill_view_.spilled();
   }
 
-  // Takes free entries, and with `may_evict` spilled ones too. Returns whether there are enough.
-  bool take_entries(uint32_t k, bool may_evict) {
-    uint32_t found = 0;
-    for (uint32_t i = 0; i < bucket_.entries && found < needed_; ++i) {
-      const bool is_free = print_at(k, i) == 0;
-      const bool is_continuation = print_at(k, i) == ids_.continuation_;
-      if (!is_free && (!may_evict || is_continuation || !is_evictable(k, i))) continue;
-      evicts_[found] = !is_free;
-      room_[found] = i;
-      ++found;
-    }
-    return found == needed_;
+  // Takes a free entry, or with `may_evict` a spilled one. Returns whether there is one.
+  bool take_entry(uint32_t k, bool may_evict) {
+    for (entry_ = 0; entry_ < bucket_.entries; ++entry_)
+      if (print_at(k, entry_) == 0 || (may_evict && is_evictable(k, entry_))) return true;
+    return false;
   }
 
   bool find_room(uint32_t k) {
-    if (take_entries(k, false)) return true;
+    if (take_entry(k, false)) return true;
     if (!is_whole_[k]) {
       const uint64_t version = heads_[k].version;
       read_bucket(k, bucket_.words);
       has_raced_ |= heads_[k].version != version;  // the id itself may have come in meanwhile
     }
-    return take_entries(k, true);
-  }
-
-  void evict(const CellImage& head, uint32_t entry, Target& target) const {
-    const uint64_t answer = head.value[word_of(entry, kIdAnswer)];
-    if (const int64_t evicted = date_of(form_of(head, entry), ids_.latest_date_ms()); evicted >= 0)
-      target.gone = std::max(target.gone, static_cast<uint64_t>(evicted));
-    const uint32_t rest = static_cast<uint32_t>(answer & 7);  // its continuation goes with it
-    if (rest != 0 && rest - 1 != target.entry && !(needed_ == 2 && rest - 1 == room_[1]))
-      target.summary = bucket_.with_print(target.summary, rest - 1, 0);
+    return take_entry(k, true);
   }
 
   PaymentIds& ids_;
@@ -384,13 +345,11 @@ class PaymentIds::SlowPlan {
   const int64_t now_ms_;
   const int64_t own_ms_;   // the time that the id carries; negative if it has none
   const IdForm stored_;
-  const uint32_t needed_;  // entries
   Unit units_[kIdChainMax];
   bool is_whole_[kIdChainMax] = {};
   uint32_t read_ = 0;  // buckets of the chain
   uint32_t at_ = 0;    // the chosen one
-  uint32_t room_[2] = {kNoEntry, kNoEntry};
-  bool evicts_[2] = {false, false};
+  uint32_t entry_ = kNoEntry;
   bool has_raced_ = false;
   int64_t forgotten_ms_ = -1;  // SpillSearch::forgotten_ms
 };
@@ -411,51 +370,35 @@ void PaymentIds::insert(commit::WriteSet& set, uint8_t code, uint64_t content,
                         int64_t now_ms) const {
   const Target& t = target_;
   const IdForm id = form_to_store(*t.form, now_ms);
+  CASBOOK_ASSERT(!id.is_long());
   if (t.clears_over) set.set(t.unit, kOver, t.version, 0, t.old_over);
   if (t.gone != t.old_gone) set.set(t.unit, kGone, t.version, t.gone, t.old_gone);
   set.set(t.unit, kSummary, t.version, t.summary, t.old_summary);
-  put_entry(set, t.entry, id.words[0], id.words[1],
-            pack_answer(now_ms, code, id, id.is_long() ? t.continuation + 1 : 0), content);
-  if (id.is_long()) put_entry(set, t.continuation, id.words[2], id.words[3], 0, id.words[4]);
-}
-
-// What it replaces is free or spilled, and is read here: it is of the version planned for, or the
-// commit fails.
-void PaymentIds::put_entry(commit::WriteSet& set, uint32_t entry, uint64_t low, uint64_t high,
-                           uint64_t answer, uint64_t content) const {
-  const uint32_t first = word_of(entry, 0);
-  const commit::Word* const old = &store_.cell(target_.unit).word(first);
-  set.set_run(target_.unit, first, target_.version, {low, high, answer, content},
+  // What it replaces is free or spilled, and is read here: it is of the version planned for, or the
+  // commit fails.
+  const uint32_t first = word_of(t.entry, 0);
+  const commit::Word* const old = &store_.cell(t.unit).word(first);
+  set.set_run(t.unit, first, t.version,
+              {id.words[0], id.words[1], pack_answer(now_ms, code, id), content},
               {old[kIdLow].lo.load_relaxed(), old[kIdHigh].lo.load_relaxed(),
                old[kIdAnswer].lo.load_relaxed(), old[kIdContent].lo.load_relaxed()});
 }
 
 std::string PaymentIds::first_damage(const CellImage& bucket_image, Unit unit) const {
-  bool is_continued[commit::kIdEntriesMax] = {};
+  const bool is_converted = store_.mapping().geometry().is_converted();
   for (uint32_t i = 0; i < bucket_.entries; ++i) {
     const uint64_t print = bucket_.print_at(bucket_image.value[kSummary], i);
-    if (print == 0 || print == continuation_) continue;
-    const uint64_t answer = bucket_image.value[word_of(i, kIdAnswer)];
-    const uint32_t rest = static_cast<uint32_t>(answer & 7);
-    Key key;
-    key.form = form_of(bucket_image, i);
-    const std::string which = "entry " + std::to_string(i);
-    if (key.form.is_long() != (rest != 0) || rest > bucket_.entries || rest == i + 1)
-      return which + " has an invalid link to the rest of its ID";
-    if (rest != 0) {
-      is_continued[rest - 1] = true;
-      take_rest(bucket_image, rest - 1, key.form);
-    }
+    if (print == 0 || (!is_converted && print == bucket_.print_mask())) continue;
+    Key key{.form = whole_form_of(bucket_image, i, bucket_.entries)};
+    const bool continues = bucket_image.value[word_of(i, kIdAnswer)] & kContinuationMask;
+    if (is_converted && (continues || key.form.is_long()))
+      return "entry " + std::to_string(i) + " has an ID that does not fit it";
     hash_form(key);
     bool is_in_chain = false;
     for (uint32_t k = 0; k < kIdChainMax; ++k) is_in_chain |= bucket(key, k) == unit;
     if (key.fingerprint != print || !is_in_chain)
-      return which + " does not match the hash of its ID";
+      return "entry " + std::to_string(i) + " does not match the hash of its ID";
   }
-  for (uint32_t i = 0; i < bucket_.entries; ++i)
-    if (is_continued[i] != (bucket_.print_at(bucket_image.value[kSummary], i) == continuation_))
-      return "entry " + std::to_string(i) +
-             " has a continuation mark that does not match the other entries";
   return "";
 }
 

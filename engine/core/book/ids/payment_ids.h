@@ -156,8 +156,6 @@ class PaymentIds {
   IdForm form_to_store(IdForm form, int64_t now_ms) const;
   int64_t latest_date_ms() const { return age_.date_ms() + kFutureToleranceMs; }
   bool plan_common(const Key& key, int64_t now_ms);
-  void put_entry(commit::WriteSet& set, uint32_t entry, uint64_t low, uint64_t high,
-                 uint64_t answer, uint64_t content) const;
   IdPlan plan_slow(commit::Executor& executor, const Key& key, int64_t now_ms,
                    commit::WriteSet& set, const IdScope& scope);
 
@@ -165,8 +163,6 @@ class PaymentIds {
   const Tables& tables_;
   uint64_t seed_;
   static constexpr const commit::IdBucket& bucket_ = commit::kIdBucket;
-  // The print of an entry that goes on from another.
-  static constexpr uint64_t continuation_ = bucket_.print_mask();
   uint32_t last_entry_ = 0;
   Age age_;
   SpillView spill_view_;
@@ -179,7 +175,7 @@ class PaymentIds {
   struct Target {
     Unit unit;
     uint64_t version;
-    uint32_t entry, continuation;
+    uint32_t entry;
     const IdForm* form;  // of the key that was planned with
     uint64_t old_summary, old_gone, old_over;
     uint64_t summary, gone;

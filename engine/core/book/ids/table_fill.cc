@@ -14,20 +14,16 @@ double estimate_id_share(const commit::Store& store, SampledBuckets sample) {
   const commit::IdBucket& shape = tables.id_bucket();
   const uint64_t spilled = read_spill_state(store, tables).spilled;
   const uint64_t sampled = std::min(std::to_underlying(sample), tables.payment_buckets());
-  uint64_t weight = 0;
+  uint64_t unspilled = 0;
   // The sample covers the whole table, because consecutive numbers fill neighbouring buckets.
   for (uint64_t index = 0; index < sampled; ++index) {
     commit::Cell& bucket = store.cell(tables.payments(index * tables.payment_buckets() / sampled));
     const uint64_t prints = bucket.word(kSummary).lo.load_relaxed();
-    for (uint32_t entry = 0; entry < shape.entries; ++entry) {
-      const uint64_t print = shape.print_at(prints, entry);
-      if (print == 0 || print == shape.print_mask()) continue;
-      const commit::Word& answer = bucket.word(word_of(entry, kIdAnswer));
-      if (answer.hi.load_relaxed() > spilled)
-        weight += answer.lo.load_relaxed() & kContinuationMask ? kLongIdWeight : 1;
-    }
+    for (uint32_t entry = 0; entry < shape.entries; ++entry)
+      unspilled += shape.print_at(prints, entry) != 0 &&
+                   bucket.word(word_of(entry, kIdAnswer)).hi.load_relaxed() > spilled;
   }
-  return static_cast<double>(weight) * static_cast<double>(tables.payment_buckets()) /
+  return static_cast<double>(unspilled) * static_cast<double>(tables.payment_buckets()) /
          static_cast<double>(sampled * store.mapping().geometry().payments);
 }
 

@@ -107,7 +107,7 @@ bool begins_on_general_path(const Payment& payment) {
          (last_index < account_count_ || last_index < recount_accounts()) &&
          // The ID must be displayed in the same form in which it is compared.
          key.form.kind == static_cast<uint8_t>(payment.id().value.kind()) && key.form.kind != 0 &&
-         !key.form.is_long() && !begins_on_general_path(payment);
+         !begins_on_general_path(payment);
 }
 
 // Checks a limit in the account's profile. A change of the limit also writes the hot cell, so that
@@ -124,7 +124,7 @@ bool begins_on_general_path(const Payment& payment) {
                                                           int64_t now_ms) {
   commit::PaymentWords& words = run_.words;
   // An undated ID is spelt in a form that takes the general path.
-  words.answer = pack_answer(now_ms, 0, {.kind = key.form.kind, .bytes = key.form.bytes}, 0);
+  words.answer = pack_answer(now_ms, 0, {.kind = key.form.kind, .bytes = key.form.bytes});
   words.id[0] = key.form.words[0], words.id[1] = key.form.words[1];
   words.user_data[0] = payment.user_data()[0], words.user_data[1] = payment.user_data()[1];
   words.places = key.home, words.token = 0;
@@ -209,12 +209,11 @@ bool begins_on_general_path(const Payment& payment) {
   return true;
 }
 
-template <bool kIsLong>
 [[gnu::always_inline]] inline bool CommonPayer::plan_id(const Key& key, int64_t now_ms) {
   const commit::IdBucket& shape = commit::kIdBucket;
   Cell& bucket = *reinterpret_cast<Cell*>(buckets_ + key.home * kBucketBytes);
   HomeRoom room{.entry = ids_.last_entry()};
-  if (!find_room_for_new_id<kIsLong>(bucket, key, ids_, now_ms, room)) return false;
+  if (!find_room_for_new_id(bucket, key, ids_, now_ms, room)) return false;
   commit::Word* const entry = &bucket.word(kEntries) + size_t{room.entry} * kIdEntryWords;
   ids_.note_entry(room.entry);
   run_.bucket = &bucket, run_.entry = entry;
@@ -226,13 +225,6 @@ template <bool kIsLong>
   // Relaxed: the commit fails unless these words belong to the bucket's version.
 #pragma GCC unroll 4
   for (uint32_t i = 0; i < kIdEntryWords; ++i) words.former[i] = entry[i].lo.load_relaxed();
-  if constexpr (kIsLong) {
-    words.answer |= room.rest_entry + 1;
-    run_.prints = shape.with_print(run_.prints, room.rest_entry, shape.print_mask());
-    const commit::Word* const rest = commit::first_word_of_entry(bucket, room.rest_entry);
-    for (uint32_t i = 0; i < kIdEntryWords; ++i)
-      extension_.former_rest[i] = rest[i].lo.load_relaxed();
-  }
   return true;
 }
 
@@ -291,8 +283,7 @@ template <bool kIsLong>
   }
   commit::set_postings({postings, count}, run_.words, extension_);
 
-  if (!(key.form.is_long() ? plan_id<true>(key, now_ms) : plan_id<false>(key, now_ms)))
-    return leave_to_general_path();
+  if (!plan_id(key, now_ms)) return leave_to_general_path();
   if (extension_.shape.is_placed && !plan_slots(payment, key)) return leave_to_general_path();
   if (is_stamp_stale(writer_, tables_, payment.id())) return leave_to_general_path();
   run_.content = commit::hash_content(run_.words, &extension_);
@@ -318,7 +309,7 @@ template <bool kIsLong>
   run_.words.accounts = from.account.index | uint64_t{to.account.index} << commit::kAccountBits |
                         uint64_t{user != nullptr} << commit::kExtensionSlotsShift;
   if (!plan_one_of_two(Side::debit, from) || !plan_one_of_two(Side::credit, to) ||
-      !plan_id<false>(key, now_ms) || is_stamp_stale(writer_, tables_, payment.id()))
+      !plan_id(key, now_ms) || is_stamp_stale(writer_, tables_, payment.id()))
     return leave_to_general_path();
 
   const Paid paid = commit_plan(user, true, now_ms, receipt);

@@ -68,7 +68,6 @@ class CommonPayer {
                     bool is_named = false);
   bool plan_slots(const Payment& payment, const Key& key);
   bool plan_one_of_two(Side side, const Posting& posting);
-  template <bool kIsLong>
   bool plan_id(const Key& key, int64_t now_ms);
   Paid commit_plan(const commit::PaymentExtension* extension, bool is_pair, int64_t now_ms,
                    Receipt& receipt);

@@ -155,11 +155,9 @@ Result<void> check_size(const Compound& request) {
   for (size_t p = 0; p < payments.size(); ++p) {
     const Payment& payment = payments[p];
     const PaymentTerms& terms = request.terms_of(p);
-    IdForm form;
-    form.take(payment.id().value);
     const uint32_t added = count_added_postings(payment, terms);
     postings += payment.posting_count() + added;
-    entries += 2 + (form.is_long() ? 2 : 1) * kIdEntryWords + terms.closes_account;
+    entries += 2 + kIdEntryWords + terms.closes_account;
     notes += count_note_words(payment, terms, p == 0 ? nullptr : &payments[p - 1]) + 2 * added;
     for (const Lease& lease : std::span(payment.guards()).first(payment.guard_count()))
       if (std::count(leases, leases + lease_count, lease.place) == 0)

@@ -34,8 +34,6 @@ void copy_padded(std::string_view text, std::span<uint64_t> words) {
 
 void describe_id(const ExternalId& id, const IdForm& form, commit::PaymentExtension& extension) {
   commit::ExtensionShape& shape = extension.shape;
-  shape.has_id_rest = form.is_long();
-  std::memcpy(extension.id_rest, &form.words[2], sizeof extension.id_rest);
   shape.id_text_bytes = id.size() == form.bytes ? 0 : id.size();
   if (id.has_digest())
     copy_padded(id.long_text(), {extension.id_text, shape.id_text_words()});

@@ -9,7 +9,6 @@
 #include "base/inlining.h"
 #include "book/accounts/accounts.h"
 #include "book/accounts/reading.h"
-#include "book/ids/table_fill.h"
 #include "book/pay/attempt_floors.h"
 #include "book/pay/compound.h"
 #include "book/pay/foreign_ids.h"
@@ -69,10 +68,8 @@ bool is_recorded(Code code) {
   const arena::Geometry& geometry = writer.store().mapping().geometry();
   return {.code = Code::payment_window_full,
           .detail = "the book is full, and has no daemon to move its payment IDs to disk. It was "
-                    "sized for " + std::to_string(geometry.payments) + " payments, or " +
-                    std::to_string(geometry.payments / kLongIdWeight) +
-                    " with IDs of more than 16 bytes. Serve it with casbook serve, or enlarge it "
-                    "with casbook resize --payments"};
+                    "sized for " + std::to_string(geometry.payments) +
+                    " payments. Serve it with casbook serve, or enlarge it with casbook resize --payments"};
 }
 
 Error still_crossing() {

@@ -66,7 +66,7 @@ Result<RunHeader> decode_run_header(const RunPage& page, SpillRange range) {
   std::memcpy(static_cast<void*>(&header), &page, sizeof header);
   if (header.magic != kIdRunMagic || header.checksum != header.sum())
     return base::error_of(Code::damaged, "the header is damaged");
-  if (header.format != kIdRunFormat)
+  if (header.format != kIdRunFormat && header.format != kDigestRunFormat)
     return base::error_of(Code::format_newer, "the run has an unknown format");
   const SpillRange written = std::exchange(header.summary.range, range);
   if (written.after != range.after || written.until < range.until)

@@ -17,7 +17,9 @@
 namespace casbook::book {
 
 constexpr uint64_t kIdRunMagic = 0x6e75722d64692d63;  // "c-id-run", little-endian
+// A run has the second format if it has the digest of an ID, so that earlier releases refuse it.
 constexpr uint64_t kIdRunFormat = 1;
+constexpr uint64_t kDigestRunFormat = 2;
 constexpr size_t kRunPageWords = 512;
 
 // The positions after `after`, up to and including `until`.
@@ -36,7 +38,7 @@ std::string id_runs_path(const std::string& journal_directory);
 
 // One entry of a run. Its first two words are a head and its position.
 //
-//   payment ID   head as in the table, position, content, 2 or 5 words of the ID
+//   payment ID   head as in the table, position, content, 2 words of the ID, or 5 of a long form
 //   hold's cell  head with the kind kEndedHoldKind or kRefundSumsKind, position, hash, the position
 //                at which the hold was placed, kSpilledCellWords words of the cell
 //
@@ -97,7 +99,8 @@ struct RunHeader {
   uint64_t pages = 0;
   uint64_t entries = 0;
   uint64_t ids = 0;
-  uint64_t reserved[2] = {};
+  uint64_t short_ids = 0;  // whose form is not long. Releases up to 0.5 left it 0.
+  uint64_t reserved = 0;
   // If it is above 0, the run may lack IDs that were lost before the book's conversion, but none
   // with a later date than this.
   int64_t forgotten_ms = -1;
@@ -105,6 +108,8 @@ struct RunHeader {
   NumberRanges numbers{};
 
   uint64_t sum() const;
+  // A converted book would not find an ID under its long form.
+  bool may_have_long_ids() const { return short_ids != ids; }
   uint64_t file_bytes() const { return (pages + 1) * kRunPageWords * sizeof(uint64_t); }
 };
 

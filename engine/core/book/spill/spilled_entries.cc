@@ -65,8 +65,7 @@ Result<void> scan_bucket(const commit::CellImage& bucket, const commit::IdBucket
 }  // namespace
 
 SpillWords encode_spilled_id(const IdForm& form, const IdAnswer& answer) {
-  SpillWords words{pack_answer(answer.time_ms, answer.code, form, 0), answer.position,
-                   answer.content};
+  SpillWords words{pack_answer(answer.time_ms, answer.code, form), answer.position, answer.content};
   std::ranges::copy(form.words, words.begin() + 3);
   return words;
 }
@@ -76,7 +75,7 @@ SpillWords encode_spilled_cell(const HoldCell& cell, uint64_t hash_seed) {
   const IdForm head{.kind =
                         cell.is_hold() ? SpillEntry::kEndedHoldKind : SpillEntry::kRefundSumsKind};
   const auto ended_ms = static_cast<int64_t>(cell.is_hold() ? cell.image.value[kHoldEndedMs] : 0);
-  SpillWords words{pack_answer(ended_ms, 0, head, 0), cell.last_change(),
+  SpillWords words{pack_answer(ended_ms, 0, head), cell.last_change(),
                    hash_spilled_cell(HoldKey::of(cell), hash_seed),
                    cell.is_hold() ? cell.placed() : cell.image.word_version[kRefunded]};
   std::copy_n(cell.image.value, SpillEntry::kSpilledCellWords, words.begin() + 4);

@@ -3,6 +3,7 @@
 #include <fstream>
 #include "base/error.h"
 #include "base/shell_word.h"
+#include "book/ids/file_payment_ids.h"
 #include "cli/answers.h"
 #include "cli/apply/apply_options.h"
 #include "cli/apply/file_turn.h"
@@ -15,7 +16,6 @@
 #include "files/reports/apply_summary.h"
 #include "files/reports/status_report.h"
 #include "files/runs/order_states.h"
-#include "service/history/file_payment_ids.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
@@ -87,7 +87,7 @@ Result<files::RecordedFile> read_named_file(const FileArguments& arguments,
       arguments.sender.empty() ? "" : files::strip_account_form(account_id(arguments.sender));
   std::map<std::pair<uint64_t, uint64_t>, files::FileEntry> found;
   for (const uint64_t tag : {files::tag_of_table(name_table(name)), files::tag_of_batch(name),
-                             service::tag_of_file(name)}) {
+                             book::tag_of_file(name)}) {
     const auto count = files::FileRecords(book).count_entries(tag);
     const auto entries =
         count ? files::FileRecords(book).read_entries(tag, 0, *count) : count.error();

@@ -29,8 +29,7 @@ constexpr CommandText kCreateText{
     "\n"
     "The book remembers every payment ID. A daemon moves older IDs to disk. Without\n"
     "one, the book refuses new payments when its table of IDs is full. --payments\n"
-    "takes 191 bytes for each ID, and assumes that the IDs are numbers, UUIDs, ULIDs\n"
-    "or texts of up to 16 bytes. You can change the limits later with casbook resize.\n"
+    "takes 191 bytes for each ID. casbook resize changes the limits later.\n"
     "\n"
     "Examples:\n"
     "  casbook create demo --accounts 100000 --payments 1000000 --leases 64\n"
@@ -151,7 +150,7 @@ void add_create(Menu& menu) {
   add_book(command, arguments->book);
   add_limit("--accounts", options.accounts, "Maximum number of accounts");
   add_limit("--payments", options.payments,
-            "Maximum payment IDs in memory, with IDs of up to 16 bytes");
+            "Maximum payment IDs in memory");
   add_limit("--leases", options.leases, "Maximum number of leases held at the same time");
   add_limit("--holds", options.holds,
             "Maximum holds and refunded payments (0: one per 40 payments)");

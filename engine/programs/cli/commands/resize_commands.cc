@@ -113,8 +113,7 @@ void add_resize_commands(Menu& menu) {
   daemon::NewLimits& limits = arguments->limits;
   add_book(command, arguments->book);
   add_whole_number(command, "--accounts", limits.accounts, "Maximum number of accounts");
-  add_whole_number(command, "--payments", limits.payments,
-                   "Maximum payment IDs in memory, with IDs of up to 16 bytes");
+  add_whole_number(command, "--payments", limits.payments, "Maximum payment IDs in memory");
   add_whole_number(command, "--leases", limits.leases,
                    "Maximum number of leases held at the same time");
   add_whole_number(command, "--holds", limits.holds,

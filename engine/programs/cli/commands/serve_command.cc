@@ -207,7 +207,7 @@ void add_serve_command(Menu& menu) {
           ->default_str("/dev/shm"));
   add_limit("--accounts", create.accounts, "Initial capacity for accounts");
   add_limit("--payments", create.payments,
-            "Maximum payment IDs in memory, with IDs of up to 16 bytes");
+            "Maximum payment IDs in memory");
   add_limit("--leases", create.leases, "Initial capacity for leases held at the same time");
   add_limit("--holds", create.holds,
             "Initial holds and refunded payments (0: one per 40 payments)");

@@ -86,7 +86,6 @@ Json status_json(const BookStatus& status) {
           {"holds_used", status.holds_used},
           {"holds_max", status.holds_max},
           {"payments_max", status.payments_max},
-          {"payments_max_long_ids", status.payments_max_long_ids},
           {"payment_entries", status.payment_entries},
           {"payment_entries_max", status.payment_entries_max},
           {"payments_fill", status.payments_fill},
@@ -184,7 +183,7 @@ Json status_for_people(const BookStatus& status) {
       {"holds", std::to_string(status.holds_open) +
                     " open, slots used (including ended holds and refunds): " +
                     of_at_most(std::min(status.holds_used, status.holds_max), status.holds_max)},
-      {"payments", payments_text(status)},
+      {"payments", std::to_string(status.payments_max) + " in memory"},
       {"payment_entries", of_at_most(status.payment_entries, status.payment_entries_max)},
       {"payments_fill", fill_text(status)},
       {"leases", std::to_string(status.leases_held) + " held, " +

@@ -154,13 +154,13 @@ void add_keys(const book::Tables& tables, const log::Record& record, std::vector
     const commit::ExtensionShape& shape = extension->shape;
     for (const commit::PaidPosting& posting : std::span(extension->further, shape.postings - 2))
       keys.push_back(key_of_balance(posting.account, book::kAvailable));
-    if (shape.id_text_bytes != 0 && shape.id_text_bytes <= kIdBytesMax) {
+    if (shape.id_text_bytes != 0) {
       const auto size = static_cast<uint8_t>(shape.id_text_bytes);
       return keys.push_back(key_of_noted_id(ExternalId::Kind::text, size, extension->id_text));
     }
     if (shape.has_id_rest) std::ranges::copy(extension->id_rest, &id[2]);
   }
-  // The entry has the ID as it was sent, or else the digest, which is canonical.
+  // The entries have the ID as it was sent.
   const auto kind = static_cast<ExternalId::Kind>(commit::id_kind_of(words));
   const auto size = static_cast<uint8_t>(std::min<uint64_t>(words.answer >> 3 & 63, sizeof id));
   keys.push_back(key_of_noted_id(kind, size, id.data()));

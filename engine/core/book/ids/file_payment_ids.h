@@ -6,11 +6,12 @@
 
 #include <casbook/payment.h>
 
-namespace casbook::service {
+namespace casbook::book {
 
 // Returns the MsgId of an ID like MsgId/PmtInfId/N, and "BATCH/" of an ID like BATCH/HASH-N. The ID
 // may also be the retry ID of one of these.
 std::optional<std::string> find_file_in_id(const PaymentId& id);
+std::optional<std::string_view> find_file_in_text(std::string_view id);
 
 // Returns whether the ID looks like the hash that replaces a long generated ID.
 bool may_be_hashed_id(const PaymentId& id);
@@ -19,4 +20,8 @@ bool may_be_hashed_id(const PaymentId& id);
 // word of its transfer keys.
 uint64_t tag_of_file(std::string_view name);
 
-}  // namespace casbook::service
+// The part of a tag that the entry of a payment ID has room for.
+using ShortTag = uint32_t;
+constexpr ShortTag shorten_tag(uint64_t tag) { return static_cast<ShortTag>(tag); }
+
+}  // namespace casbook::book

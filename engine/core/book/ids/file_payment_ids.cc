@@ -1,20 +1,25 @@
-#include "service/history/file_payment_ids.h"
+#include "book/ids/file_payment_ids.h"
 
 #include <algorithm>
 
 #include "base/hash.h"
 #include "book/ids/retry_id.h"
 
-namespace casbook::service {
+namespace casbook::book {
 
 std::optional<std::string> find_file_in_id(const PaymentId& id) {
-  constexpr size_t kHashDigits = 16;
   if (id.value.kind() != ExternalId::Kind::text) return {};
-  std::string text = id.value.text();
-  if (text.ends_with(book::kRetrySuffix)) text.resize(text.size() - book::kRetrySuffix.size());
+  return std::optional<std::string>(find_file_in_text(id.value.text()));
+}
+
+std::optional<std::string_view> find_file_in_text(std::string_view id) {
+  constexpr size_t kHashDigits = 16;
+  const std::string_view text =
+      id.substr(0, id.size() - (id.ends_with(kRetrySuffix) ? kRetrySuffix.size() : 0));
   const size_t slash = text.find('/');
+  if (slash == text.npos) return {};
   const size_t before_number = text.find_last_not_of("0123456789");
-  if (slash == text.npos || before_number + 1 == text.size()) return {};
+  if (before_number + 1 == text.size()) return {};
   if (text[before_number] == '/' && std::ranges::count(text, '/') == 2)
     return text.substr(0, slash);
   if (text[before_number] == '-' && before_number == slash + 1 + kHashDigits &&
@@ -29,4 +34,4 @@ bool may_be_hashed_id(const PaymentId& id) {
 
 uint64_t tag_of_file(std::string_view name) { return base::hash_bytes(name.data(), name.size()); }
 
-}  // namespace casbook::service
+}  // namespace casbook::book

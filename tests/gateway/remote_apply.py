@@ -344,7 +344,7 @@ class WithoutRecordOrHistory(ApplyCase):
         self.pay_blindly(self.pain(ALICE, SHOP))
         self.expect_refused(self.pain(ALICE, part="C"), f'"{self.NAME}/B/2" is changed or missing')
         self.drop_history()
-        self.expect_refused(self.pain(ALICE, SHOP, part="C"), "Only the history shows")
+        self.expect_refused(self.pain(ALICE, SHOP, part="C"), "under another PmtInfId")
 
     def test_a_message_is_matched_by_the_ids_that_it_can_have_used(self) -> None:
         self.pay_blindly(self.pain(BAD, ALICE, SHOP), status=1)
@@ -359,6 +359,66 @@ class WithoutRecordOrHistory(ApplyCase):
         longer = self.write("Payee,Amount\nalice,1\nshop,2\nshop,5\n")
         self.assertEqual(self.counts(longer, self.host, 0, self.BATCH), (1, 2))
         self.assertEqual((self.available("alice"), self.available("shop")), ("1.00", "7.00"))
+
+    def test_a_refused_row_can_be_corrected_unless_its_retry_has_paid(self) -> None:
+        rows, corrected = "Payee,Amount\nshop,1\n", "Payee,Amount,Reference\nshop,1,Rent\n"
+        retried, refused = (f"--debit alice --ledger EUR --batch a-name-of-16-by{n}" for n in "12")
+        self.pay_blindly(self.write(rows.replace("1", "2")), refused, 1)
+        self.pay_blindly(self.write(rows), retried, 1)
+        casbook("pay B --id fund --debit bank=5 --credit alice=5", self.url, 0)
+        self.pay_blindly(self.write(rows), f"{retried} --retry-refused")
+        self.drop_history()
+        self.expect_refused(self.write(corrected), "new batch name", retried)
+        self.assertEqual(self.counts(self.write(corrected), self.host, 0, refused), (1, 0))
+
+    def test_a_payment_that_is_carried_over_keeps_its_file(self) -> None:
+        casbook(f"backup B {self.folder}/backup", self.host, 0)
+        self.pay_blindly(self.write("Payee,Amount\nalice,1\n"), self.BATCH)
+        self.gateway.stop()
+        self.host.daemon.stop()
+        restored = Host(self)
+        restored.run(f"restore {self.folder}/backup --dir {restored.journal} --after-term 5")
+        casbook(f"journal carry-over B {self.host.journal} --from 0", restored.start(), 0)
+        changed = self.write("Payee,Amount,Reference\nalice,1,May\n")
+        self.assertIn("changed or missing", casbook(f"apply B {changed} {self.BATCH}", restored, 2).stderr)
+
+
+class MovedWithoutRecord(ClusterCase):
+    """A file's IDs keep its tag when they move to another group."""
+
+    def apply(self, reference: str, payee: str) -> str:
+        (path := self.folder / f"orders-{reference}").write_text(f"Payee,Amount,Reference\n{payee},1,{reference}\n")
+        return f"apply B {path} --debit bank --ledger EUR --batch may"
+
+    def expect_change_refused(self, payee: str, host: Host) -> None:
+        refused = casbook(self.apply("May", payee), host)
+        self.assertIn("new batch name", refused.stderr)
+        self.assertEqual(self.funds(payee), "1.00")
+
+    def test_from_before_the_join(self) -> None:
+        self.one.casbook("ledger open b EUR --scale 2")
+        for account in "bank", "bob":
+            self.one.casbook(f"account open b {account} --ledger EUR --min-available none")
+        casbook(self.apply("Wage", "bob"), self.one, 0)
+        for group, host in enumerate(self.hosts, 1):
+            self.groups(f"add {group} {self.start_gateway(host).endpoint}")
+        self.groups("apply")
+        self.expect_change_refused("bob", self.two)
+
+    def test_of_a_crossing_whose_run_was_rebuilt(self) -> None:
+        self.found()
+        confirm(self.apply("Wage", "alice"), url_of(self.one.gateway))
+        filling = self.folder / "filling"
+        filling.write_text(HEADER + "".join(f"\nn{n},bank,bob,2,EUR" for n in range(45000)) + "\n")
+        casbook(f"apply B {filling}", self.two, 0)
+        until(lambda: any((self.two.journal / "ids").glob("*.ids")))
+        self.two.gateway.stop()
+        self.two.daemon.stop()
+        shutil.rmtree(self.two.journal / "ids")
+        self.two.reboot().daemon.expect("ids_repaired")
+        self.start_gateway(self.two)
+        self.groups("apply --drain 2 --timeout 60s")
+        self.expect_change_refused("alice", self.one)
 
 
 class WithoutRecord(ClusterCase):

@@ -4,7 +4,7 @@ import re
 import shutil
 import signal
 
-from scene import BUILD, Scene, main, run
+from scene import BUILD, Scene, main, run, until
 from stored_samples import STEPS, StoredHost, ask_patiently, crash_at, expect_first_answer, own_scene
 
 RELEASES = "0.2", "0.3", "0.4", "0.5"
@@ -78,6 +78,25 @@ class Conversion(Scene):
         damaged, = (host.journal / "ids").glob("*.ids")
         damaged.write_bytes(damaged.read_bytes()[:4200] + b"x" * 3992)
         host.start().expect_whole()
+
+    def test_a_damaged_run_that_nothing_replaces_is_named_and_left_in_place(self):
+        host = StoredHost(self, "unarchived-0.5", "journal")
+        damaged = min((host.journal / "ids").glob("*.ids"))
+        sound = damaged.read_bytes()
+        damaged.write_bytes(sound[:4200] + b"x" + sound[4201:])
+        host.launch()
+        until(lambda: host.daemon.poll() is not None)
+        self.assertRegex(host.daemon.said(), f"{damaged.name}.*from a backup")
+        self.assertTrue(damaged.exists())
+        damaged.write_bytes(sound)
+        host.start().expect_whole()
+
+    def test_the_former_runs_are_removed(self):
+        host = StoredHost(self, "0.5", "stopped")
+        former, = (host.journal / "ids").iterdir()
+        host.start()
+        until(lambda: not any(former.parent.glob(f"{former.name}*")))
+        self.assertEqual([host.daemon.count(event) for event in ("ids_set_aside", "ids_unreadable")], [0, 0])
 
     def test_a_run_from_before_the_conversion_is_replaced_if_it_comes_back(self):
         """It has long IDs as texts, under which the converted book would not find them."""

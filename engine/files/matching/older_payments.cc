@@ -33,8 +33,7 @@ class OlderMatcher {
       if (!try_match(answer) && answer.is_executed) left.push_back(answer);
     if (auto sound = header_.is_of_rejects ? reject_changed(left) : expect_none_left(left); !sound)
       return sound.error();
-    const bool is_all_paid = paid_rows_.size() == input_.orders.size() && !may_lack_paid_order_;
-    if (history_ || is_all_paid) return std::move(found_);
+    if (history_ || paid_rows_.size() == input_.orders.size()) return std::move(found_);
     return base::error_of(
         history_.error().code,
         (history_.error().detail.empty() ? "the history has a gap" : history_.error().detail) +
@@ -42,8 +41,7 @@ class OlderMatcher {
             "run paid nothing. Apply the file where the whole history can be read, or " +
             (header_.is_of_rejects
                  ? "apply the latest version of the pain.001 instead"
-                 : "put the transfers that you know to be unpaid into a file with a new " +
-                       std::string(is_batch() ? "batch name" : "MsgId")));
+                 : "put the transfers that you know to be unpaid into a message with a new MsgId"));
   }
 
  private:
@@ -180,11 +178,34 @@ class OlderMatcher {
 
   // No row can be matched with an answer whose ID is not known. A rejects file lacks most orders of
   // its message anyway, but any other file must have each paid one.
-  void note_unnamed(const KnownId& known) {
-    if (history_)
-      history_ = base::error_of(Code::past_missing, "the history lacks the record at position " +
-                                                        std::to_string(known.position.value));
-    may_lack_paid_order_ |= known.is_executed && !header_.is_of_rejects;
+  Result<void> judge_unnamed(std::span<const KnownId> scanned) {
+    std::vector<uint64_t> refused;
+    for (const KnownId& known : scanned) {
+      if (known.has_text() || !is_of_file(known)) continue;
+      if (known.is_executed && !header_.is_of_rejects) return refuse_unnamed(known);
+      if (known.is_executed) history_ = Code::past_missing;
+      if (is_batch()) refused.push_back(known.content);
+    }
+    // The retry of a refused row may have a hashed ID, which only its content then gives away.
+    std::ranges::sort(refused);
+    const auto equal = ids_.scan({}, refused, [] { return std::vector<PaymentId>(); });
+    if (!equal) return equal.error();
+    for (const KnownId& known : *equal)
+      if (known.is_executed && book::may_be_hashed_id(known.id) &&
+          std::ranges::binary_search(refused, known.content))
+        return refuse_unnamed(known);
+    return {};
+  }
+
+  Error refuse_unnamed(const KnownId& paid) const {
+    return base::error_of(
+        Code::past_missing,
+        "an earlier version of this file has paid an order that this one changes, lacks or has "
+        "under another PmtInfId. Its ID has the position " +
+            std::to_string(paid.position.value) +
+            ", and its record was dropped or is in another group. This run paid nothing. Restore "
+            "the paid orders, or put those that you know to be unpaid into a file with a new " +
+            (is_batch() ? "batch name" : "MsgId"));
   }
 
   Result<void> collect_answers() {
@@ -195,12 +216,8 @@ class OlderMatcher {
                                    std::ranges::to<std::vector<uint64_t>>(std::views::keys(forms_)),
                                    [this] { return list_likely_ids(); });
     if (!scanned) return scanned.error();
-    for (const KnownId& known : *scanned) {
-      if (!known.has_text()) {
-        // The hashed ID of a batch row's retry follows only from the text of its refusal.
-        if (is_of_file(known) && (known.is_executed || is_batch())) note_unnamed(known);
-        continue;
-      }
+    if (auto judged = judge_unnamed(*scanned); !judged) return judged;
+    for (const KnownId& known : *scanned | std::views::filter(&KnownId::has_text)) {
       const bool may_be_twin =
           known.position.lsn() < search_.older.end_lsn && forms_.contains(known.content);
       if ((may_be_twin || is_of_file(known)) && !search_.recorded_ids.contains(key_of(known.id)))
@@ -343,7 +360,6 @@ class OlderMatcher {
   std::map<Position, std::vector<std::string>> traits_;
   std::vector<KnownId> answers_;  // the executed ones first
   Result<void> history_;
-  bool may_lack_paid_order_ = false;
 
   std::vector<Order> found_;
   std::unordered_set<size_t> matched_;

@@ -16,7 +16,7 @@ namespace casbook::files {
 
 namespace {
 
-// With a prefix of this length, an ID fits the 40 bytes that the book's table keeps as text.
+// With a prefix of this length, an ID fits the 40 bytes within which it can name its file.
 constexpr size_t kBatchHashDigits = 16;
 
 std::string hash_to_digits(std::string_view text) {

@@ -104,7 +104,7 @@ Result<bool> record_refusal(Session& session, const book::Compound& sent,
 std::string key_of_id(const PaymentId& id) { return id.value.canonical().text(); }
 
 Payment make_payment(const PaymentInfo& info, std::span<const Posting> postings) {
-  Payment payment(info.id);
+  Payment payment(book::mark_recorded_id(info.id));
   for (const Posting& posting : postings) payment.add(posting);
   payment.code(info.code).user_data(info.user_data[0], info.user_data[1]);
   return payment.reference(info.reference()).user(info.user());

@@ -193,23 +193,44 @@ class IdRecall {
 
   bool needs_history() const { return was_lengthened_ || may_have_reused_ids(core_.store); }
 
- private:
-  Result<void> set_damaged_runs_aside() const {
+  // Returns the runs with a damaged page. Errors: damaged, if neither the spare runs nor the
+  // history can replace a run that is damaged or missing.
+  Result<std::vector<book::SpillRange>> find_repairable_runs() const {
     const auto chain = spill::open_chain(runs_path_);
-    if (!chain) return chain.error();
+    const auto spare = chain ? spill::list_runs(spill::spare_runs_path(directory_)) : chain.error();
+    if (!spare) return spare.error();
+    std::vector<book::SpillRange> sound;
+    std::vector<book::SpillRange> damaged;
     for (const book::RunReader& run : chain->runs) {
       const auto scanned = run.scan([](const SpillEntry&) {});
-      if (scanned || scanned.error().code != Code::damaged) continue;
-      const std::string name = run.range().name();
-      auto renamed = journal::DirectoryStorage::at(runs_path_).rename(name, name + ".damaged");
-      if (!renamed) return renamed;
+      if (!scanned && scanned.error().code != Code::damaged) return scanned.error();
+      (scanned ? sound : damaged).push_back(run.range());
     }
-    return {};
+    const uint64_t spilled = book::read_spill_state(core_.store, core_.tables).spilled;
+    for (const book::SpillRange& gap : spill::find_gaps(sound, spilled))
+      for (const book::SpillRange& lack : spill::find_gaps(*spare, gap.until)) {
+        const uint64_t first_lsn = Position{std::max(gap.after, lack.after)}.lsn() + 1;
+        if (lack.until <= gap.after || timeline_.has({first_lsn, Position{lack.until}.lsn()}))
+          continue;
+        // A daemon then tries to repair them from another host.
+        for (const book::SpillRange& range : damaged) spill::mark_suspect(runs_path_, range);
+        return base::error_of(Code::damaged,
+                              "the conversion needs " + runs_path_ + "/" + gap.name() +
+                                  ", which is damaged or missing, and the history cannot replace "
+                                  "it. Copy the runs of that range from a backup");
+      }
+    return damaged;
   }
 
+ private:
   // Damage and restores leave gaps, which a daemon would repair in the same two ways.
   Result<spill::OpenChain> open_whole_chain() {
-    if (auto checked = set_damaged_runs_aside(); !checked) return checked.error();
+    const auto damaged = find_repairable_runs();
+    if (!damaged) return damaged.error();
+    auto runs = journal::DirectoryStorage::at(runs_path_);
+    for (const book::SpillRange& range : *damaged)
+      if (auto renamed = runs.rename(range.name(), range.name() + ".damaged"); !renamed)
+        return renamed.error();
     const auto never = [] { return false; };
     const uint64_t spilled = book::read_spill_state(core_.store, core_.tables).spilled;
     for (const bool is_from_records : {false, true}) {
@@ -331,9 +352,11 @@ Result<void> await_history(const std::shared_ptr<api::Core>& former,
   return {};
 }
 
-Result<void> expect_room_for_runs(const std::shared_ptr<api::Core>& former, uint64_t other_bytes) {
+Result<void> expect_convertible_runs(const std::shared_ptr<api::Core>& former,
+                                     uint64_t other_bytes) {
   IdRecall recall(former);
   if (auto opened = recall.open(); !opened) return opened;
+  if (const auto damaged = recall.find_repairable_runs(); !damaged) return damaged.error();
   return expect_disk_room(history::find_journal_directory(*former),
                           recall.estimate_bytes() + other_bytes);
 }

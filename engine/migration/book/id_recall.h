@@ -29,9 +29,10 @@ Result<bool> needs_history(const std::shared_ptr<api::Core>& former);
 Result<void> await_history(const std::shared_ptr<api::Core>& former,
                            const std::function<Result<void>()>& gather,
                            const std::function<bool()>& must_stop);
-// Checks that the journal's disk has room for those runs, and for `other_bytes`.
-Result<void> expect_room_for_runs(const std::shared_ptr<api::Core>& former,
-                                  uint64_t other_bytes = 0);
+// Checks that the former runs are whole or can be repaired, and that the journal's disk has room
+// for the new one and for `other_bytes`.
+Result<void> expect_convertible_runs(const std::shared_ptr<api::Core>& former,
+                                     uint64_t other_bytes = 0);
 // Errors: no_space, with both figures.
 Result<void> expect_disk_room(const std::string& directory, uint64_t bytes);
 

@@ -11,10 +11,9 @@ namespace casbook::migration {
 
 inline book::IdForm find_canonical_form(const book::IdForm& stored) {
   if (stored.kind != book::kTextKind) return stored;
-  ExternalId id = ExternalId::of_words(ExternalId::Kind::text, stored.bytes, stored.words);
-  id.mark_from_file();  // No release has noted which IDs are.
+  const ExternalId id = ExternalId::of_words(ExternalId::Kind::text, stored.bytes, stored.words);
   book::IdForm form = stored;
-  if (id.kind() == ExternalId::Kind::text) form.take(id);
+  if (id.kind() == ExternalId::Kind::text) form.take(book::mark_recorded_id({id}).value);
   return form;
 }
 

@@ -202,10 +202,10 @@ class HostConversion {
     if (!segments) return segments.error();
     const uint64_t records =
         segments->empty() ? 0 : end_.next_lsn - segments->front().header.next_lsn;
-    return expect_room_for_runs(former_,
-                                records * kArchivedRecordBytes +
-                                    former_->accounts.accounts_opened() * kCheckpointAccountBytes +
-                                    count_new_segment_bytes(config_));
+    return expect_convertible_runs(
+        former_, records * kArchivedRecordBytes +
+                     former_->accounts.accounts_opened() * kCheckpointAccountBytes +
+                     count_new_segment_bytes(config_));
   }
 
   Result<void> convert_journal() {

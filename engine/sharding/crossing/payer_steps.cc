@@ -151,7 +151,8 @@ Result<bool> Crossings::try_finish(const book::HoldCell& hold, const Decision& d
 
 Result<bool> Crossings::try_answer(const PaymentId& id, const book::IdAnswer& answer) {
   book::PaymentIds::Key key;
-  ids_.make_key(id, key);
+  // An entry that is still in the table keeps its words.
+  ids_.make_key(ids_.find_in_table(id) ? id : book::mark_recorded_id(id), key);
   const auto planned = ids_.put(writer_.executor(), key, slots_.head().placed, answer, set_);
   if (planned == book::IdPlan::Kind::window_full) return book::window_full(writer_, tables_);
   return planned == book::IdPlan::Kind::fresh ? book::try_commit(writer_, set_) : false;

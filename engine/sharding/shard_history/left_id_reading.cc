@@ -40,7 +40,7 @@ std::optional<MovedId> derive_inherited_id(const InheritedRecord& inherited) {
   const Code code = is_refused_crossing ? Code::payment_conflict : payment.refusal;
   MovedId id{.answer = {static_cast<uint8_t>(code), payment.time_ms, payment.position,
                         guess_placed_content(payment)}};
-  id.form.take(payment.id);
+  id.form.take(book::mark_recorded_id({payment.id}).value);
   return id;
 }
 

@@ -84,7 +84,7 @@ Result<void> place_ids(const commit::Store& store, const book::Tables& tables,
   auto read = records(range, [&](const log::Record& record) {
     for (const PaymentInfo& payment : book::read_payments(tables, record)) {
       book::PaymentIds::Key key;
-      ids.make_key(payment.id, key);
+      ids.make_key(book::mark_recorded_id(payment.id), key);
       auto answer = book::has_own_id(payment)
                         ? ids.find(key, {0, record.position.value, book::IdScope::kOlder})
                         : std::nullopt;

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/random_word.h"
+#include "migration/formats/id_spellings.h"
 #include "spill/id_merge.h"
 #include "spill/run_directory.h"
 
@@ -110,7 +111,11 @@ Result<HistoryMatch> compare_runs(const std::string& from, const std::string& to
   for (const book::RunReader& run : chain->runs) {
     if (!run.range().has(newest.position())) continue;
     bool is_found = false;
-    const auto read = run.find(newest.hash(run.header().hash_seed), [&](const auto& entry) {
+    // The book may have been converted since that backup.
+    const book::SpillWords respelled = migration::respell(newest);
+    const auto wanted =
+        run.header().may_have_long_ids() ? newest : book::SpillEntry(respelled.data());
+    const auto read = run.find(wanted.hash(run.header().hash_seed), [&](const auto& entry) {
       is_found |= entry.position() == newest.position() && entry.time_ms() == newest.time_ms();
     });
     if (read) return is_found ? HistoryMatch::same : HistoryMatch::different;

@@ -44,9 +44,7 @@ std::vector<RunHeader> keep_chain(std::vector<RunHeader> runs) {
 }
 
 // A run that was shortened may have been written by a later incarnation than its end belongs to.
-// The conversion replaces all runs, so one with long IDs is the former book's.
 bool is_of_history(const commit::Store& store, const RunHeader& run) {
-  if (run.may_have_long_ids() && store.mapping().geometry().is_converted()) return false;
   const log::Ancestry ancestry(store);
   const Position end{run.summary.range.until};
   const std::vector<Incarnation> all = ancestry.list();
@@ -83,9 +81,14 @@ void IdStore::note_damage(SpillRange range, const Error& error) {
 
 Result<book::RunReader> IdStore::open_run(SpillRange range) const {
   auto run = book::RunReader::open(directory(), range);
-  if (!run || (run->header().hash_seed == owner_.hash_seed && is_of_history(store_, run->header())))
-    return run;
-  return base::error_of(Code::foreign_journal, directory() + "/" + range.name());
+  if (!run) return run;
+  const std::string path = directory() + "/" + range.name();
+  if (run->header().hash_seed != owner_.hash_seed || !is_of_history(store_, run->header()))
+    return base::error_of(Code::foreign_journal, path);
+  // Like a damaged run, it is removed once others cover it.
+  if (run->header().may_have_long_ids() && store_.mapping().geometry().is_converted())
+    return base::error_of(Code::format_older, path + " is from before the book's conversion");
+  return run;
 }
 
 Result<void> IdStore::insert_run(Filter& filter, const RunHeader& run,

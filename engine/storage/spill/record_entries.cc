@@ -115,7 +115,9 @@ void RecordEntries::take_ids(const commit::CellImage& bucket) {
     if (bucket.word_version[book::word_of(i, book::kIdLow)] == 0) {
       // Only the answer is new. If a move of slots has written it, an earlier record has it too.
       if (payments_.empty()) continue;
-      form.take(payments_.back().id.value);
+      const PaymentId& id = payments_.back().id;
+      const bool is_untagged = form.kind == book::kDigestKind && form.bytes == book::kEntryIdBytes;
+      form.take((is_untagged ? id : book::mark_recorded_id(id)).value);
     }
     const book::SpillWords stored = book::encode_spilled_id(form, book::answer_of(bucket, i));
     const book::SpillWords words = migration::respell(book::SpillEntry(stored.data()));

@@ -40,6 +40,19 @@ Result<uint64_t> copy_entries(const std::string& from, const std::string& to, Sp
   return reach;
 }
 
+// A host that has installed a converted book may still have the spare runs of the former one.
+Result<void> remove_former_runs(const std::string& directory) {
+  const auto ranges = list_runs(directory);
+  if (!ranges) return ranges.error();
+  for (const SpillRange& range : *ranges) {
+    const auto run = book::RunReader::open(directory, range);
+    if (!run || !run->header().may_have_long_ids()) continue;
+    if (auto removed = journal::DirectoryStorage::at(directory).remove(range.name()); !removed)
+      return removed;
+  }
+  return {};
+}
+
 Error lacks_entries(const std::string& directory, SpillRange range) {
   return base::error_of(Code::damaged, directory + "/" + range.name() + " is missing or damaged");
 }
@@ -116,6 +129,8 @@ Result<void> keep_spare_runs(const commit::Store& store, const std::string& jour
   if (!reach) return reach.error();
   const std::string runs = book::id_runs_path(journal_directory);
   const std::string spare = spare_runs_path(journal_directory);
+  if (store.mapping().geometry().is_converted())
+    if (auto removed = remove_former_runs(spare); !removed) return removed;
   const auto present = list_runs(spare);
   if (!present) return present.error();
   const uint64_t spilled = book::read_spill_state(store, book::Tables(store)).spilled;

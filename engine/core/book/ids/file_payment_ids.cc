@@ -28,6 +28,11 @@ std::optional<std::string_view> find_file_in_text(std::string_view id) {
   return {};
 }
 
+PaymentId mark_recorded_id(PaymentId id) {
+  id.value.mark_from_file();
+  return id;
+}
+
 bool may_be_hashed_id(const PaymentId& id) {
   return id.value.kind() == ExternalId::Kind::uuid && (id.value.words()[1] & 0xf000) == 0x8000;
 }

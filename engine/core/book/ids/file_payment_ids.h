@@ -13,6 +13,10 @@ namespace casbook::book {
 std::optional<std::string> find_file_in_id(const PaymentId& id);
 std::optional<std::string_view> find_file_in_text(std::string_view id);
 
+// A record does not say whether `apply` has sent an ID. So an entry that is made from a record
+// keeps the file that the ID may name.
+PaymentId mark_recorded_id(PaymentId id);
+
 // Returns whether the ID looks like the hash that replaces a long generated ID.
 bool may_be_hashed_id(const PaymentId& id);
 

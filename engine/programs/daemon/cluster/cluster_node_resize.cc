@@ -28,7 +28,7 @@ Result<void> prepare_conversion(ClusterHistory& history, const std::shared_ptr<a
     return base::reword(whole.error(),
                         "the conversion needs the history, which has evicted payment IDs, and " +
                             whole.error().detail);
-  return migration::expect_room_for_runs(core);
+  return migration::expect_convertible_runs(core);
 }
 
 }  // namespace

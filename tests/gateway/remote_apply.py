@@ -366,9 +366,12 @@ class WithoutRecordOrHistory(ApplyCase):
         self.pay_blindly(self.write(rows.replace("1", "2")), refused, 1)
         self.pay_blindly(self.write(rows), retried, 1)
         casbook("pay B --id fund --debit bank=5 --credit alice=5", self.url, 0)
-        self.pay_blindly(self.write(rows), f"{retried} --retry-refused")
+        # Only a user who reads everything may retry, and this one cannot take the record's lease.
+        limited = start_with_users(self.host, "default nopass read pay\n", "--socket", "none")
+        confirm(f"apply B {self.write(rows)} {retried} --retry-refused", f"redis://{limited.endpoint}")
+        limited.stop()
         self.drop_history()
-        self.expect_refused(self.write(corrected), "new batch name", retried)
+        self.expect_refused(self.write(corrected), "its record was dropped", retried)
         self.assertEqual(self.counts(self.write(corrected), self.host, 0, refused), (1, 0))
 
     def test_a_payment_that_is_carried_over_keeps_its_file(self) -> None:
@@ -393,7 +396,7 @@ class MovedWithoutRecord(ClusterCase):
     def expect_change_refused(self, payee: str, host: Host) -> None:
         refused = casbook(self.apply("May", payee), host)
         self.assertIn("new batch name", refused.stderr)
-        self.assertEqual(self.funds(payee), "1.00")
+        self.assertEqual(self.funds(payee), "1.00/0.00")
 
     def test_from_before_the_join(self) -> None:
         self.one.casbook("ledger open b EUR --scale 2")

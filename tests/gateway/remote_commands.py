@@ -249,7 +249,7 @@ class Rights(BookCase):
         self.assertEqual(requests.find_answers(wire, "secret", "unused"), [[0, 0, 0, 0, 0, None], None])
         is_executed, *_, content, _slot = requests.find_answers(wire, "sale")[0]
         self.assertEqual((is_executed, content), (1, 0))
-        for kind, fields in ((requests.SCAN_IDS, b"\1\1a\1\1\0"), (requests.READ_TAGGED, bytes(2)),
+        for kind, fields in ((requests.SCAN_IDS, b"\1\7\1\1\0"), (requests.READ_TAGGED, bytes(2)),
                              (requests.SEARCH_PAYMENTS, bytes(3) + flat.text("alice") + bytes(4))):
             self.assert_refused(requests.ask(wire, kind, fields), "^no_permission")
         listed = casbook("account list B --from 2020-01-01 --json", till, 0).stdout

@@ -14,7 +14,8 @@ ROWS = {name: re.findall(r"\w+", fields) for name, fields in re.findall(
     r"CASBOOK_FIELDS\((?:\w+::)*(\w+),(.*?)\)", (ROOT / "engine/service/requests/table.h").read_text(), re.DOTALL)}
 ANSWERS = "Paid", "AccountView", "HoldView", "PostingView", "Effect", "PaymentView"
 # Only C++ shows these.
-HIDDEN = {"AccountView": ["position"], "HoldView": ["placed", "ended"], "PaymentView": ["counterparty_group"]}
+HIDDEN = {"AccountView": ["position"], "HoldView": ["placed", "ended"], "PaymentView": ["counterparty_group"],
+          "Transfer": ["is_from_file"]}
 
 
 def list_shown(name):
@@ -30,8 +31,8 @@ class Python(unittest.TestCase):
         self.assertEqual([name for name in REQUESTS if f'"{name}"' not in package], [])
 
     def test_a_transfer_has_the_fields_of_its_row(self):
-        self.assertEqual(set(_terms.read_fields(Transfer(1, "EUR")._request)), set(ROWS["Transfer"]))
-        self.assertEqual([field for field in ROWS["Transfer"] if not hasattr(Transfer, field)], [])
+        self.assertEqual(set(_terms.read_fields(Transfer(1, "EUR")._request)), set(list_shown("Transfer")))
+        self.assertEqual([field for field in list_shown("Transfer") if not hasattr(Transfer, field)], [])
         self.assertEqual(list(Leg._fields), ROWS["Leg"])
 
     def test_each_answer_has_the_fields_of_its_row_in_their_order(self):

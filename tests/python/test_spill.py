@@ -294,8 +294,11 @@ class Spill(Scene):
         kept = lost.rename(self.folder / "kept")
         host.reboot().await_trouble("ids_unreadable")
         client = self.open_client(host)
-        for n in 1, len(self.positions):
-            self.assert_code("backpressure", client.pay, sale(n), timeout=0.3)
+        self.assert_code("backpressure", client.pay, sale(len(self.positions)), timeout=0.3)
+        with self.assertRaises(casbook.Error) as refused:
+            for n in range(20):  # The table may still have some of them.
+                self.assertEqual(client.pay(sale(n), timeout=0.3).position, self.positions[n])
+        self.assertEqual(find_obstacle(refused.exception), "backpressure")
         self.assertIn(lost.name, host.run("health till", 1).stdout)
         self.assertIn("incomplete", host.run(f"backup till {self.folder}/backup", None).stderr)
         kept.rename(lost)

@@ -28,7 +28,7 @@ class SmallHost(Host):
 def name_id(n):
     """Takes turns between a running number, a hashed UUID, and a short and a long text."""
     hashed = uuid.UUID(bytes=hashlib.md5(str(n).encode()).digest())
-    return [str(n), str(hashed), f"s{n}", f"a-text-of-two-entries-{n}"][n % 4]
+    return [str(n), str(hashed), f"s{n}", f"a-text-that-is-hashed-{n}"][n % 4]
 
 
 def sale(n, amount=1):

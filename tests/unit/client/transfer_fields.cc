@@ -37,6 +37,7 @@ TEST(TransferFields, EachHasAKeywordThatSurvivesBothConversions) {
   auto unspelled = encode_fields(Transfer::refund("id", "EUR", ""));
   unspelled.erase("kind");
   unspelled.erase("id");
+  unspelled.erase("is_from_file");
   for (const service::RequestField& field : service::request_fields()) {
     // A counter is the gateway's own kind of guard.
     if (field.keyword.empty() || field.keyword == "counter") continue;
@@ -48,6 +49,15 @@ TEST(TransferFields, EachHasAKeywordThatSurvivesBothConversions) {
     EXPECT_EQ(encode_fields(service::make_transfer(named[0])), encode_fields(spelled));
   }
   EXPECT_EQ(unspelled, decltype(unspelled)());
+}
+
+TEST(TransferFields, TheMarkOfAFileSurvivesBothConversions) {
+  Transfer marked = Transfer::payment("message/batch/1", "EUR").debit("a", 1).credit("b", 1);
+  marked.is_from_file = true;
+  NamedRequests named;
+  ASSERT_TRUE(name_transfers(marked, named));
+  EXPECT_TRUE(named[0].id().value.is_from_file());
+  EXPECT_TRUE(service::make_transfer(named[0]).is_from_file);
 }
 
 }  // namespace

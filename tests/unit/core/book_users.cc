@@ -56,7 +56,7 @@ TEST_F(PayingUsers, MayDifferWithinAList) {
 TEST_F(PayingUsers, DoNotDecideWhetherAListFits) {
   uint32_t refused = 0;
   for (size_t bytes = 0; bytes <= kReferenceBytesMax; bytes += 8) {
-    for (const size_t count : {25, 28, 31}) {
+    for (const size_t count : {28, 31, 32}) {
       std::vector<Payment> list;
       for (size_t i = 0; i < count; ++i) {
         const std::string id = std::string(20, 'x') + fresh_id().value.text();

@@ -84,9 +84,8 @@ TEST_F(ReplicaPacked, ReportsEachDivergentWordAndChangesNothing) {
     }
     must(follower_->apply(entry));
   }
-  // Plain, with a lease, with GONE, with both, with a long ID or four more postings, and with these
-  // two.
-  EXPECT_THAT(word_counts, testing::IsSupersetOf({14, 15, 16, 17, 22, 30}));
+  // Plain, with a lease, with GONE, with both, and each of those with four more postings.
+  EXPECT_THAT(word_counts, testing::IsSupersetOf({14, 15, 16, 17, 22, 23, 24, 25}));
   EXPECT_EQ(difference(leader_.store(), store), "");
 }
 

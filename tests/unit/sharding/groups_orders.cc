@@ -294,7 +294,7 @@ TEST_F(Orders, LeaveNoIdsInTheTargetOfARolledBackMove) {
   };
   books->want("alice", 3, 2);
   EXPECT_EQ(code_of(books->try_move()), Code::io_error);
-  EXPECT_EQ(most, before + 40);
+  EXPECT_EQ(most, before + 20);
   EXPECT_EQ((*books)[3].book.status().payment_entries, before);
   books->fate = [](const sharding::Envelope&) { return GroupBooks::Fate::arrives; };
   books->move("alice", 3, 2);

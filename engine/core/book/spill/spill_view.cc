@@ -98,7 +98,9 @@ class RunWalk {
 
  private:
   bool read_from(const Result<RunReader>& run, const ReadRun& read_run) {
-    if (!run || run->header().hash_seed != store_.mapping().geometry().hash_seed) return false;
+    const arena::Geometry& geometry = store_.mapping().geometry();
+    if (!run || run->header().hash_seed != geometry.hash_seed) return false;
+    if (run->header().may_have_long_ids() && geometry.is_converted()) return false;
     // The file may have been replaced since the catalog was read.
     forgotten_ms_ = std::max(forgotten_ms_, run->header().forgotten_ms);
     return static_cast<bool>(read_run(*run));

@@ -30,7 +30,7 @@ class KnownIds {
   std::vector<uint64_t> hash_contents(const Payment& payment) const;
   // Returns, oldest first, the IDs that were looked up, that name a file with one of the `tags`, or
   // that have one of the `contents`, and possibly others. If the history lacks the text of one, it
-  // is looked for among those that were looked up, and those of `list_likely_ids`.
+  // is looked for among the IDs that were looked up or that `list_likely_ids` returns.
   Result<std::vector<KnownId>> scan(std::span<const book::ShortTag> tags,
                                     std::span<const uint64_t> contents,
                                     const std::function<std::vector<PaymentId>()>& list_likely_ids);

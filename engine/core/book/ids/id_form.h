@@ -29,7 +29,7 @@ constexpr uint8_t kTaggedDigestBytes = kEntryIdBytes - sizeof(ShortTag);
 //
 // If `apply` sends an ID that names its file, the file's short tag replaces the last four bytes of
 // the digest. A later run then finds the IDs of that file without their records. The text alone
-// must not decide that, because whoever chooses a text could search for two with the same 96 bits.
+// must not decide that, because a customer could then search for two texts with the same 96 bits.
 //
 // A book that is not converted stores up to 40 bytes of a text. Only those forms are long.
 struct IdForm {
